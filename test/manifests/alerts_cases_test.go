@@ -7,23 +7,24 @@ import (
 	"testing"
 )
 
-// setMetric returns a fault that replaces one series of some nodes.
-func setMetric(metric string, values linearSeries, nodes ...string) func(clusterMetrics) {
-	return func(w clusterMetrics) {
+// withMetric returns a fault that replaces one series of some nodes. A fault is a change to the metrics of a healthy
+// cluster.
+func withMetric(metric string, values linearSeries, nodes ...string) func(clusterMetrics) {
+	return func(m clusterMetrics) {
 		for _, n := range nodes {
-			w.put(metric, n, values)
+			m.put(metric, n, values)
 		}
 	}
 }
 
 func nodesGone(nodes ...string) func(clusterMetrics) {
-	return func(w clusterMetrics) { w.dropNodes(nodes...) }
+	return func(m clusterMetrics) { m.dropNodes(nodes...) }
 }
 
-func combine(damages ...func(clusterMetrics)) func(clusterMetrics) {
-	return func(w clusterMetrics) {
-		for _, d := range damages {
-			d(w)
+func combine(faults ...func(clusterMetrics)) func(clusterMetrics) {
+	return func(m clusterMetrics) {
+		for _, d := range faults {
+			d(m)
 		}
 	}
 }
@@ -39,142 +40,143 @@ func idsOfRole(prefix string) (list []string) {
 	return list
 }
 
-// alertCases maps the description of a fault to its effect on healthyMetrics, and the alerts that must fire.
+// alertCases maps the description of a fault to its effect on healthyMetrics, and to the alerts that must fire, each
+// with its expected value. In the healthy cluster, proposer2 leads.
 var alertCases = map[string]alertCase{
 	"nothing is wrong": {func(clusterMetrics) {}, nil},
-	"nobody leads": {setMetric("paxos_leading", constant(0), "proposer2"),
+	"nobody leads": {withMetric("paxos_leading", constant(0), "proposer2"),
 		map[string]float64{"PaxosNoLeader": 1}},
 	"no proposer is left": {nodesGone(idsOfRole("proposer")...), map[string]float64{"PaxosNoLeader": 1}},
 	"everything is gone": {nodesGone(everyNode...),
 		map[string]float64{"PaxosNoLeader": 1, "PaxosLearnersGone": 1, "PaxosNoSession": 1}},
 	"one proposer is left": {nodesGone("proposer1", "proposer3"), map[string]float64{"PaxosProposersMissing": 1}},
 	"an acceptor is gone": {combine(nodesGone("acceptor1"),
-		setMetric("paxos_failures_tolerated", constant(0), "proposer1", "proposer2", "proposer3")),
+		withMetric("paxos_failures_tolerated", constant(0), "proposer1", "proposer2", "proposer3")),
 		map[string]float64{"PaxosNoFailureTolerated": 0, "PaxosAcceptorsMissing": 1}},
-	"an acceptor answers all but the leader": {setMetric("paxos_failures_tolerated", constant(0), "proposer2"),
+	"only the leader cannot reach an acceptor": {withMetric("paxos_failures_tolerated", constant(0), "proposer2"),
 		map[string]float64{"PaxosNoFailureTolerated": 0}},
-	"an acceptor answers the leader alone": {
-		setMetric("paxos_failures_tolerated", constant(0), "proposer1", "proposer3"), nil},
+	"only the leader can reach an acceptor": {
+		withMetric("paxos_failures_tolerated", constant(0), "proposer1", "proposer3"), nil},
 	"two acceptors are gone": {combine(nodesGone("acceptor1", "acceptor2"),
-		setMetric("paxos_leading", constant(0), "proposer2"),
-		setMetric("paxos_failures_tolerated", constant(-1), "proposer1", "proposer2", "proposer3")),
+		withMetric("paxos_leading", constant(0), "proposer2"),
+		withMetric("paxos_failures_tolerated", constant(-1), "proposer1", "proposer2", "proposer3")),
 		map[string]float64{"PaxosNoLeader": 1, "PaxosNoQuorum": 1, "PaxosAcceptorsMissing": 2}},
 	"all acceptors are gone": {combine(nodesGone(idsOfRole("acceptor")...),
-		setMetric("paxos_leading", constant(0), "proposer2"),
-		setMetric("paxos_failures_tolerated", constant(-2), "proposer1", "proposer2", "proposer3")),
+		withMetric("paxos_leading", constant(0), "proposer2"),
+		withMetric("paxos_failures_tolerated", constant(-2), "proposer1", "proposer2", "proposer3")),
 		map[string]float64{"PaxosNoLeader": 1, "PaxosNoQuorum": 2, "PaxosAcceptorsMissing": 3}},
-	"an acceptor is mute": {setMetric("paxos_voting", constant(0), "acceptor3"),
+	"an acceptor is mute": {withMetric("paxos_voting", constant(0), "acceptor3"),
 		map[string]float64{"PaxosAcceptorNotVoting": 0, "PaxosAcceptorsMissing": 1}},
-	"nodes that are no members": {combine(setMetric("paxos_outside", constant(1), "acceptor4", "learner3"),
-		setMetric("paxos_configuration_complete", constant(0), "acceptor4"),
-		setMetric("paxos_voting", constant(0), "acceptor4"),
-		setMetric("paxos_disk_full", constant(1), "acceptor4"),
-		setMetric("paxos_disk_used_ratio", constant(.9), "acceptor4"),
-		setMetric("paxos_applied_watermark_slot", constant(900), "learner3"),
-		setMetric("paxos_lag_seconds", constant(30), "learner3"),
-		setMetric("paxos_snapshot_slot", constant(0), "learner3"),
-		setMetric("paxos_snapshot_every_slots", constant(400), "learner3"),
-		setMetric("paxos_behind_truncated_log", constant(1), "learner3")), nil},
-	"the learner that is left is no member": {combine(nodesGone("learner1"),
-		setMetric("paxos_outside", constant(1), "learner2")),
+	"faults of nodes that are not members": {combine(withMetric("paxos_outside", constant(1), "acceptor4", "learner3"),
+		withMetric("paxos_configuration_complete", constant(0), "acceptor4"),
+		withMetric("paxos_voting", constant(0), "acceptor4"),
+		withMetric("paxos_disk_full", constant(1), "acceptor4"),
+		withMetric("paxos_disk_used_ratio", constant(.9), "acceptor4"),
+		withMetric("paxos_applied_watermark_slot", constant(900), "learner3"),
+		withMetric("paxos_lag_seconds", constant(30), "learner3"),
+		withMetric("paxos_snapshot_slot", constant(0), "learner3"),
+		withMetric("paxos_snapshot_every_slots", constant(400), "learner3"),
+		withMetric("paxos_behind_truncated_log", constant(1), "learner3")), nil},
+	"the only running learner is not a member": {combine(nodesGone("learner1"),
+		withMetric("paxos_outside", constant(1), "learner2")),
 		map[string]float64{"PaxosLearnersGone": 1}},
-	"a change does not end": {setMetric("paxos_configuration_complete", constant(0), everyNode...),
+	"a change of members does not complete": {withMetric("paxos_configuration_complete", constant(0), everyNode...),
 		map[string]float64{"PaxosChangeIncomplete": 0}},
-	"not initialised": {combine(setMetric("paxos_voting", constant(0), idsOfRole("acceptor")...),
-		setMetric("paxos_cluster_known", constant(0), everyNode...),
-		setMetric("paxos_leading", constant(0), "proposer2"),
-		setMetric("paxos_session_open", constant(0), "client1", "client2")),
+	"not initialised": {combine(withMetric("paxos_voting", constant(0), idsOfRole("acceptor")...),
+		withMetric("paxos_cluster_known", constant(0), everyNode...),
+		withMetric("paxos_leading", constant(0), "proposer2"),
+		withMetric("paxos_session_open", constant(0), "client1", "client2")),
 		map[string]float64{"PaxosNoLeader": 1, "PaxosNoSession": 1}},
-	"two values": {func(w clusterMetrics) {
-		w.put("paxos_nacks_total", "acceptor2", rising(1), `reason="two-values"`)
+	"two values under one ballot": {func(m clusterMetrics) {
+		m.put("paxos_nacks_total", "acceptor2", rising(1), `reason="two-values"`)
 	}, map[string]float64{"PaxosBrokenInvariant": 10}},
-	"a disk put back": {setMetric("paxos_acceptors_cloned", constant(1), "learner2"),
+	"a cloned acceptor": {withMetric("paxos_acceptors_cloned", constant(1), "learner2"),
 		map[string]float64{"PaxosAcceptorCloned": 1}},
-	"a loop hangs": {setMetric("paxos_loop_answered", constant(0), "learner1"),
+	"a loop hangs": {withMetric("paxos_loop_answered", constant(0), "learner1"),
 		map[string]float64{"PaxosNodeStuck": 0}},
-	"a loop stands still": {setMetric("paxos_loop_idle_seconds", constant(41), "acceptor1"),
+	"a loop stands still": {withMetric("paxos_loop_idle_seconds", constant(41), "acceptor1"),
 		map[string]float64{"PaxosNodeStuck": 41}},
-	"a pod hangs":       {setMetric("up", constant(0), "client1"), map[string]float64{"PaxosNodeSilent": 0}},
+	"a pod hangs":       {withMetric("up", constant(0), "client1"), map[string]float64{"PaxosNodeSilent": 0}},
 	"no learner":        {nodesGone("learner1", "learner2"), map[string]float64{"PaxosLearnersGone": 1}},
 	"one learner":       {nodesGone("learner2"), nil},
 	"no client service": {nodesGone("client1", "client2"), map[string]float64{"PaxosNoSession": 1}},
-	"no session": {setMetric("paxos_session_open", constant(0), "client1", "client2"),
+	"no session": {withMetric("paxos_session_open", constant(0), "client1", "client2"),
 		map[string]float64{"PaxosNoSession": 1}},
-	"one session": {setMetric("paxos_session_open", constant(0), "client1"), nil},
-	"a learner tells nobody": {func(w clusterMetrics) {
-		w.put("paxos_learner_silence_seconds", "client1", constant(60), `learner="learner2"`)
-		w.put("paxos_learner_silence_seconds", "client2", constant(90), `learner="learner2"`)
+	"one session": {withMetric("paxos_session_open", constant(0), "client1"), nil},
+	"no client service hears from a learner": {func(m clusterMetrics) {
+		m.put("paxos_learner_silence_seconds", "client1", constant(60), `learner="learner2"`)
+		m.put("paxos_learner_silence_seconds", "client2", constant(90), `learner="learner2"`)
 	}, map[string]float64{"PaxosLearnerSilent": 60}},
-	"a learner does not tell one": {func(w clusterMetrics) {
-		w.put("paxos_learner_silence_seconds", "client1", constant(60), `learner="learner2"`)
+	"one client service does not hear from a learner": {func(m clusterMetrics) {
+		m.put("paxos_learner_silence_seconds", "client1", constant(60), `learner="learner2"`)
 	}, nil},
-	"a learner makes no progress": {setMetric("paxos_lag_seconds", constant(30), "learner1"),
+	"a learner makes no progress": {withMetric("paxos_lag_seconds", constant(30), "learner1"),
 		map[string]float64{"PaxosLearnerLags": 30}},
-	"a learner is far behind": {combine(setMetric("paxos_applied_watermark_slot", constant(30000), "learner1"),
-		setMetric("paxos_snapshot_slot", constant(20000), "learner1")),
+	"a learner is far behind": {combine(withMetric("paxos_applied_watermark_slot", constant(30000), "learner1"),
+		withMetric("paxos_snapshot_slot", constant(20000), "learner1")),
 		map[string]float64{"PaxosLearnerLags": 20000}},
-	"a learner lacks slots": {setMetric("paxos_behind_truncated_log", constant(1), "learner1"),
+	"a learner lacks slots": {withMetric("paxos_behind_truncated_log", constant(1), "learner1"),
 		map[string]float64{"PaxosLearnerBehindTheLog": 1}},
-	"an old snapshot": {setMetric("paxos_snapshot_every_slots", constant(400), "learner1"),
+	"an old snapshot": {withMetric("paxos_snapshot_every_slots", constant(400), "learner1"),
 		map[string]float64{"PaxosSnapshotOld": 1000}},
-	"a full state": {setMetric("paxos_state_full", constant(1), "learner1"),
+	"a full state": {withMetric("paxos_state_full", constant(1), "learner1"),
 		map[string]float64{"PaxosStateFull": 1}},
-	"a full disk": {combine(setMetric("paxos_disk_full", constant(1), "acceptor1"),
-		setMetric("paxos_disk_used_ratio", constant(.9), "acceptor1")),
+	"a full disk": {combine(withMetric("paxos_disk_full", constant(1), "acceptor1"),
+		withMetric("paxos_disk_used_ratio", constant(.9), "acceptor1")),
 		map[string]float64{"PaxosDiskFull": 1, "PaxosDiskNearlyFull": .9}},
-	"a state fills": {setMetric("paxos_state_used_ratio", constant(.95), "learner1"),
+	"a nearly full state": {withMetric("paxos_state_used_ratio", constant(.95), "learner1"),
 		map[string]float64{"PaxosStateNearlyFull": .95}},
-	"a damaged pack": {setMetric("paxos_pack_flaws_total", constant(1), "learner1"),
+	"a damaged pack": {withMetric("paxos_pack_flaws_total", constant(1), "learner1"),
 		map[string]float64{"PaxosPackDamaged": 1}},
-	"lost values": {setMetric("paxos_lost_keys", constant(2), "learner1"), map[string]float64{"PaxosValuesLost": 2}},
-	"a learner's volume": {func(w clusterMetrics) {
-		w[`kubelet_volume_stats_available_bytes{persistentvolumeclaim="learner2"}`] = constant(10)
+	"lost values": {withMetric("paxos_lost_keys", constant(2), "learner1"), map[string]float64{"PaxosValuesLost": 2}},
+	"a learner's volume is nearly full": {func(m clusterMetrics) {
+		m[`kubelet_volume_stats_available_bytes{persistentvolumeclaim="learner2"}`] = constant(10)
 	},
 		map[string]float64{"PaxosVolumeNearlyFull": .1}},
-	"memory": {setMetric("process_resident_memory_bytes", constant(810e6), "learner1"),
+	"memory is nearly full": {withMetric("process_resident_memory_bytes", constant(810e6), "learner1"),
 		map[string]float64{"PaxosMemoryNearlyFull": .9}},
-	"a slow disk": {func(w clusterMetrics) {
-		w.put("paxos_journal_sync_seconds_bucket", "acceptor1", rising(0), `le="0.01"`)
+	"a slow disk": {func(m clusterMetrics) {
+		m.put("paxos_journal_sync_seconds_bucket", "acceptor1", rising(0), `le="0.01"`)
 	}, map[string]float64{"PaxosSyncSlow": 0.9901}},
-	"elections": {setMetric("paxos_elections_stood_total", rising(2), "proposer1"),
+	"frequent elections": {withMetric("paxos_elections_stood_total", rising(2), "proposer1"),
 		map[string]float64{"PaxosElectionsOften": 20}},
-	"unknown": {func(w clusterMetrics) {
-		w.put("paxos_sends_total", "client1", rising(60), `outcome="unknown"`)
+	"sends with an unknown outcome": {func(m clusterMetrics) {
+		m.put("paxos_sends_total", "client1", rising(60), `outcome="unknown"`)
 	}, map[string]float64{"PaxosOutcomesUnknown": 1}},
-	"refused": {func(w clusterMetrics) {
-		w.put("paxos_sends_total", "client1", rising(400), `outcome="not_applied"`)
+	"refused sends": {func(m clusterMetrics) {
+		m.put("paxos_sends_total", "client1", rising(400), `outcome="not_applied"`)
 	}, map[string]float64{"PaxosSendsRefused": .25}},
-	"messages": {setMetric("paxos_messages_lost_total", rising(1200), "acceptor1"),
+	"lost messages": {withMetric("paxos_messages_lost_total", rising(1200), "acceptor1"),
 		map[string]float64{"PaxosMessagesLost": 20}},
-	"a member is suspect": {func(w clusterMetrics) {
-		w.put("paxos_gossip_members", "client2", constant(1), `state="suspect"`)
+	"a member is suspect": {func(m clusterMetrics) {
+		m.put("paxos_gossip_members", "client2", constant(1), `state="suspect"`)
 	}, map[string]float64{"PaxosMembersDoubted": 1}},
-	"a certificate": {setMetric("paxos_certificate_left_seconds", constant(29*86400), "learner1"),
+	"a certificate expires soon": {withMetric("paxos_certificate_left_seconds", constant(29*86400), "learner1"),
 		map[string]float64{"PaxosCertificateEnds": 29}},
-	"a caller's certificate": {func(w clusterMetrics) {
-		w.put("paxos_caller_certificate_left_seconds", "client1", constant(29*86400), `caller="ann@10.0.0.9"`)
+	"a caller's certificate expires soon": {func(m clusterMetrics) {
+		m.put("paxos_caller_certificate_left_seconds", "client1", constant(29*86400), `caller="ann@10.0.0.9"`)
 	}, map[string]float64{"PaxosCallerCertificateEnds": 29}},
-	"the audit log": {setMetric("paxos_audit_lines_lost_total", rising(120), "client1"),
+	"lost audit lines": {withMetric("paxos_audit_lines_lost_total", rising(120), "client1"),
 		map[string]float64{"PaxosAuditLinesLost": 2}},
-	"a stalled archive": {func(w clusterMetrics) {
-		w.put("paxos_archive_age_seconds", "learner1", constant(400), `place="s3://bucket"`)
+	"a stalled archive": {func(m clusterMetrics) {
+		m.put("paxos_archive_age_seconds", "learner1", constant(400), `place="s3://bucket"`)
 	}, map[string]float64{"PaxosArchiveBehind": 400}},
-	"an archive that the learners have forgotten": {func(w clusterMetrics) {
-		w.put("paxos_archive_age_seconds", "learner1", linearSeries{3, 0, 30}, `place="s3://bucket"`)
+	"an archive that the learners have forgotten": {func(m clusterMetrics) {
+		m.put("paxos_archive_age_seconds", "learner1", linearSeries{3, 0, 30}, `place="s3://bucket"`)
 	}, map[string]float64{"PaxosArchiveBehind": 3}},
-	"a place that was mistyped once": {func(w clusterMetrics) {
-		w.put("paxos_archive_age_seconds", "learner1", linearSeries{3, 0, 1}, `place="s3://typo"`)
+	"an archive location that was mistyped once": {func(m clusterMetrics) {
+		m.put("paxos_archive_age_seconds", "learner1", linearSeries{3, 0, 1}, `place="s3://typo"`)
 	}, nil},
-	"a gap in the archive": {func(w clusterMetrics) {
-		w.put("paxos_archive_age_seconds", "learner1", constant(3), `place="s3://bucket"`)
-		w.put("paxos_archive_gap_timestamp_seconds", "learner1", constant(60*scrapeMinutes-100), `place="s3://bucket"`)
+	"a gap in the archive": {func(m clusterMetrics) {
+		m.put("paxos_archive_age_seconds", "learner1", constant(3), `place="s3://bucket"`)
+		m.put("paxos_archive_gap_timestamp_seconds", "learner1", constant(60*scrapeMinutes-100), `place="s3://bucket"`)
 	}, map[string]float64{"PaxosArchiveGap": 100}},
-	"another history than the archive's": {func(w clusterMetrics) {
-		w.put("paxos_archive_other_history", "learner1", constant(1), `place="s3://bucket"`)
+	"another history than the archive's": {func(m clusterMetrics) {
+		m.put("paxos_archive_other_history", "learner1", constant(1), `place="s3://bucket"`)
 	}, map[string]float64{"PaxosArchiveOtherHistory": 1}},
-	"two versions": {func(w clusterMetrics) {
-		w.dropNodes("client2")
-		w.put("paxos_build_info", "client2", constant(1), `version="v2",commit="def"`)
+	"two versions": {func(m clusterMetrics) {
+		m.dropNodes("client2")
+		m.put("paxos_build_info", "client2", constant(1), `version="v2",commit="def"`)
 	}, map[string]float64{"PaxosVersionsDiffer": 2}},
 }
 
@@ -184,10 +186,10 @@ func TestEachAlertFiresForItsFault(t *testing.T) {
 	rules := alertRules(t)
 	tried := map[string]bool{}
 	for what, c := range alertCases {
-		w := healthyMetrics()
-		c.damage(w)
+		m := healthyMetrics()
+		c.mutate(m)
 		// The rules look for "up" and the kubelet's metrics in the namespace paxos.
-		got := firingAlerts(t, rules, newSeriesStore(t, map[string]clusterMetrics{`namespace="paxos",cluster="a"`: w,
+		got := firingAlerts(t, rules, newSeriesStore(t, map[string]clusterMetrics{`namespace="paxos",cluster="a"`: m,
 			`namespace="paxos",cluster="b"`: healthyMetrics(), `namespace="other",cluster="a"`: healthyMetrics()}))
 		for alert, found := range got {
 			tried[alert] = true
@@ -225,7 +227,7 @@ func TestMissingMetricsFireAlerts(t *testing.T) {
 		"ten minutes of silence": newSeriesStore(t, map[string]clusterMetrics{`namespace="paxos"`: gone})} {
 		got := firingAlerts(t, rules, series)
 		if names := slices.Sorted(maps.Keys(got)); !slices.Equal(names, silent) {
-			t.Errorf("%s: %q fire", what, names)
+			t.Errorf("%s: the alerts %q fire, want %q", what, names, silent)
 		}
 		for alert, found := range got {
 			if len(found) != 1 {

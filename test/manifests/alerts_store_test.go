@@ -28,15 +28,15 @@ type seriesStore struct {
 func newSeriesStore(t *testing.T, clusters map[string]clusterMetrics) *seriesStore {
 	t.Helper()
 	s := &seriesStore{Querier: storage.NoopQuerier()}
-	for clusterLabels, w := range clusters {
-		for _, name := range slices.Sorted(maps.Keys(w)) {
+	for clusterLabels, m := range clusters {
+		for _, name := range slices.Sorted(maps.Keys(m)) {
 			metric, err := parser.NewParser(parser.Options{}).ParseMetric(strings.Replace(name, "{",
 				"{"+clusterLabels+",", 1))
 			if err != nil {
 				t.Fatal(err)
 			}
 			var list []chunks.Sample
-			for i, c := 0, w[name]; i <= c.minutes; i++ {
+			for i, c := 0, m[name]; i <= c.minutes; i++ {
 				list = append(list, sample{int64(i) * time.Minute.Milliseconds(), c.first + float64(i)*c.perMinute})
 			}
 			s.series = append(s.series, storage.NewListSeries(metric, list))

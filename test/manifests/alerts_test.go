@@ -31,18 +31,18 @@ func constant(v float64) linearSeries { return linearSeries{v, 0, scrapeMinutes}
 func rising(perMinute float64) linearSeries { return linearSeries{0, perMinute, scrapeMinutes} }
 
 // put sets a series of a node.
-func (w clusterMetrics) put(metric, node string, values linearSeries, extraLabels ...string) {
+func (m clusterMetrics) put(metric, node string, values linearSeries, extraLabels ...string) {
 	labels := []string{fmt.Sprintf("node=%q,role=%q,pod=%q", node, roleOfID(node), node+"-x")}
-	w[metric+"{"+strings.Join(append(labels, extraLabels...), ",")+"}"] = values
+	m[metric+"{"+strings.Join(append(labels, extraLabels...), ",")+"}"] = values
 }
 
 // dropNodes makes nodes disappear for the last ten minutes.
-func (w clusterMetrics) dropNodes(nodes ...string) {
-	for series, values := range w {
+func (m clusterMetrics) dropNodes(nodes ...string) {
+	for series, values := range m {
 		for _, n := range nodes {
 			if strings.Contains(series, fmt.Sprintf("node=%q", n)) {
 				values.minutes = scrapeMinutes - 10
-				w[series] = values
+				m[series] = values
 			}
 		}
 	}
@@ -50,23 +50,24 @@ func (w clusterMetrics) dropNodes(nodes ...string) {
 
 // healthyMetrics returns the metrics of a healthy cluster of ten nodes.
 func healthyMetrics() clusterMetrics {
-	w := clusterMetrics{}
+	m := clusterMetrics{}
 	for _, n := range (expectedShape{acceptors: 3}).ids() {
-		for metric, v := range map[string]float64{"up": 1, "paxos_cluster_known": 1, "paxos_loop_answered": 1, "paxos_loop_idle_seconds": 0,
+		for metric, v := range map[string]float64{"up": 1, "paxos_cluster_known": 1, "paxos_loop_answered": 1,
+			"paxos_loop_idle_seconds":       0,
 			"process_resident_memory_bytes": 300e6, "go_gc_gomemlimit_bytes": 900e6} {
-			w.put(metric, n, constant(v))
+			m.put(metric, n, constant(v))
 		}
-		w.put("paxos_configuration_complete", n, constant(1))
+		m.put("paxos_configuration_complete", n, constant(1))
 		if roleOfID(n) == "acceptor" || roleOfID(n) == "learner" {
-			w.put("paxos_outside", n, constant(0))
+			m.put("paxos_outside", n, constant(0))
 		}
-		w.put("paxos_build_info", n, constant(1), `version="v1",commit="abc"`)
-		w.put("paxos_gossip_members", n, constant(0), `state="suspect"`)
-		w.put("paxos_gossip_members", n, constant(10), `state="alive"`)
-		w.put("paxos_messages_lost_total", n, rising(0))
-		w.put("paxos_audit_lines_lost_total", n, rising(0))
-		w.put("paxos_certificate_left_seconds", n, constant(31*86400))
-		w.put("paxos_caller_certificate_left_seconds", n, constant(31*86400), `caller="ann@10.0.0.9"`)
+		m.put("paxos_build_info", n, constant(1), `version="v1",commit="abc"`)
+		m.put("paxos_gossip_members", n, constant(0), `state="suspect"`)
+		m.put("paxos_gossip_members", n, constant(10), `state="alive"`)
+		m.put("paxos_messages_lost_total", n, rising(0))
+		m.put("paxos_audit_lines_lost_total", n, rising(0))
+		m.put("paxos_certificate_left_seconds", n, constant(31*86400))
+		m.put("paxos_caller_certificate_left_seconds", n, constant(31*86400), `caller="ann@10.0.0.9"`)
 		ofRole := map[string]map[string]linearSeries{
 			"proposer": {"paxos_leading": constant(0), "paxos_failures_tolerated": constant(1),
 				"paxos_acceptors_needed": constant(2), "paxos_acceptors_configured": constant(3),
@@ -80,27 +81,27 @@ func healthyMetrics() clusterMetrics {
 			"client": {"paxos_session_open": constant(1)},
 		}[roleOfID(n)]
 		for metric, values := range ofRole {
-			w.put(metric, n, values)
+			m.put(metric, n, values)
 		}
 		switch roleOfID(n) {
 		case "acceptor":
-			w.put("paxos_nacks_total", n, rising(0), `reason="two-values"`)
+			m.put("paxos_nacks_total", n, rising(0), `reason="two-values"`)
 			for le, v := range map[string]float64{"0.01": 60, "1": 60, "+Inf": 60} {
-				w.put("paxos_journal_sync_seconds_bucket", n, rising(v), fmt.Sprintf("le=%q", le))
+				m.put("paxos_journal_sync_seconds_bucket", n, rising(v), fmt.Sprintf("le=%q", le))
 			}
 		case "learner":
-			w[fmt.Sprintf("kubelet_volume_stats_available_bytes{persistentvolumeclaim=%q}", n)] = constant(80)
-			w[fmt.Sprintf("kubelet_volume_stats_capacity_bytes{persistentvolumeclaim=%q}", n)] = constant(100)
+			m[fmt.Sprintf("kubelet_volume_stats_available_bytes{persistentvolumeclaim=%q}", n)] = constant(80)
+			m[fmt.Sprintf("kubelet_volume_stats_capacity_bytes{persistentvolumeclaim=%q}", n)] = constant(100)
 		case "client":
-			w.put("paxos_sends_total", n, rising(600), `outcome="applied"`)
-			w.put("paxos_sends_total", n, rising(0), `outcome="unknown"`)
-			w.put("paxos_sends_total", n, rising(0), `outcome="not_applied"`)
-			w.put("paxos_learner_silence_seconds", n, constant(0), `learner="learner1"`)
-			w.put("paxos_learner_silence_seconds", n, constant(0), `learner="learner2"`)
+			m.put("paxos_sends_total", n, rising(600), `outcome="applied"`)
+			m.put("paxos_sends_total", n, rising(0), `outcome="unknown"`)
+			m.put("paxos_sends_total", n, rising(0), `outcome="not_applied"`)
+			m.put("paxos_learner_silence_seconds", n, constant(0), `learner="learner1"`)
+			m.put("paxos_learner_silence_seconds", n, constant(0), `learner="learner2"`)
 		}
 	}
-	w.put("paxos_leading", "proposer2", constant(1))
-	return w
+	m.put("paxos_leading", "proposer2", constant(1))
+	return m
 }
 
 // firingAlerts evaluates every rule once, and returns the firing alerts with their labels and values.
@@ -145,7 +146,7 @@ func alertRules(t *testing.T) (list []alertRule) {
 
 // alertCase is a fault of a cluster, and the alerts that must fire, each with its expected value.
 type alertCase struct {
-	damage func(clusterMetrics)
+	mutate func(clusterMetrics)
 	alerts map[string]float64
 }
 

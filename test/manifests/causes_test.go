@@ -43,12 +43,12 @@ func methodsOf(t *testing.T, pkg string) map[string]bool {
 	return found
 }
 
-// Each entry of the table of allowed connections names the methods that open the connection. If a method no longer
-// exists, the entry may be obsolete.
+// nodeConnections and backupConnections list the connections that the NetworkPolicies must allow. Each entry names the
+// methods that open the connection. If a method no longer exists, the entry may be obsolete.
 func TestConnectionTableNamesExistingFunctions(t *testing.T) {
 	known := map[string]map[string]bool{}
 	for _, l := range slices.Concat(nodeConnections, backupConnections) {
-		for cause := range strings.FieldsSeq(l.cause) {
+		for cause := range strings.FieldsSeq(l.callers) {
 			pkg, method, _ := strings.Cut(cause, ".")
 			if known[pkg] == nil {
 				known[pkg] = methodsOf(t, pkg)

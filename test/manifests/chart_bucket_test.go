@@ -7,6 +7,8 @@ import (
 	corev1 "k8s.io/api/core/v1"
 )
 
+// The archive's follower writes backups to a bucket. The Helm chart must give its pod the service account's
+// annotations, the extra volume, and the bucket's CA certificate.
 func TestChartGivesTheFollowerWhatItsBucketNeeds(t *testing.T) {
 	objects := copiesByName(renderChart(t, "archive.enabled=true,archive.bucketSecret=s,bucket.caSecret=ca,"+
 		"bucket.serviceAccount.annotations.role=backup,bucket.volumes[0].name=token,"+
@@ -27,6 +29,7 @@ func TestChartGivesTheFollowerWhatItsBucketNeeds(t *testing.T) {
 	}
 	if account.Annotations["role"] != "backup" || found["/t"] != "t" || found["/etc/paxos/bucket"] != "ca" ||
 		found["AWS_CA_BUNDLE"] != "/etc/paxos/bucket/ca.crt" {
-		t.Errorf("%v, %v", account.Annotations, found)
+		t.Errorf("the service account's annotations are %v, and the mounts and variables %v",
+			account.Annotations, found)
 	}
 }

@@ -20,7 +20,7 @@ import (
 )
 
 // helmTemplate renders the chart with the values of --set, and decodes it strictly.
-func helmTemplate(values string) (*rendered, error) {
+func helmTemplate(values string) (*rendering, error) {
 	cmd := exec.Command("helm", "template", "paxos", repository+"/packaging/chart", "-n", namespace, "--set", values)
 	var stderr bytes.Buffer
 	cmd.Stderr = &stderr
@@ -28,7 +28,7 @@ func helmTemplate(values string) (*rendered, error) {
 	if err != nil {
 		return nil, fmt.Errorf("%w: %s", err, &stderr)
 	}
-	r := &rendered{}
+	r := &rendering{}
 	for document := range bytes.SplitSeq(text, []byte("\n---\n")) {
 		object, err := decode(document)
 		if err != nil {
@@ -40,7 +40,7 @@ func helmTemplate(values string) (*rendered, error) {
 	return r, nil
 }
 
-func renderChart(t *testing.T, values string) *rendered {
+func renderChart(t *testing.T, values string) *rendering {
 	t.Helper()
 	r, err := helmTemplate(values)
 	if err != nil {
@@ -50,7 +50,7 @@ func renderChart(t *testing.T, values string) *rendered {
 }
 
 // copiesByName returns copies of the objects by "KIND NAME".
-func copiesByName(r *rendered, except ...string) map[string]runtime.Object {
+func copiesByName(r *rendering, except ...string) map[string]runtime.Object {
 	all := map[string]runtime.Object{}
 	for _, o := range r.objects {
 		name := o.GetObjectKind().GroupVersionKind().Kind + " " + o.(metav1.Object).GetName()
@@ -62,7 +62,7 @@ func copiesByName(r *rendered, except ...string) map[string]runtime.Object {
 }
 
 // podsOf returns the pods of all objects.
-func podsOf(r *rendered) (pods []corev1.PodTemplateSpec) {
+func podsOf(r *rendering) (pods []corev1.PodTemplateSpec) {
 	for _, object := range r.objects {
 		switch o := object.(type) {
 		case *appsv1.StatefulSet:
@@ -79,8 +79,9 @@ func podsOf(r *rendered) (pods []corev1.PodTemplateSpec) {
 }
 
 func TestChartEqualsTheCompactOverlay(t *testing.T) {
-	// The chart may share its namespace with other programs, and it does the work of the scripts.
-	want := copiesByName(rendering(t, compact), "Namespace paxos", "NetworkPolicy default-deny")
+	// Two objects are only in the overlay, because the chart may share its namespace with other programs. Others are
+	// only in the chart, which does the work that the scripts do for the overlay.
+	want := copiesByName(getRendering(t, compact), "Namespace paxos", "NetworkPolicy default-deny")
 	got := copiesByName(renderChart(t, "storage.size=5Gi,tls.enabled=false"), "Secret paxos-gossip-key",
 		"Job paxos-post-install", "Job paxos-pre-rollback", "Pod paxos-test", "NetworkPolicy paxosctl")
 	delete(got["StatefulSet m"].(*appsv1.StatefulSet).Spec.Template.Annotations, "paxos/settings")
@@ -97,18 +98,18 @@ func TestChartOfFiveMachinesKeepsAQuorumOfThree(t *testing.T) {
 	r := renderChart(t,
 		"machines=5,etcd.enabled=true,consul.enabled=true,settings.PAXOS_LOG_LEVEL=debug,tls.enabled=false")
 	set := objectsOf[*appsv1.StatefulSet](r)[0]
-	s := machineIn(t, r, "m-5", "10.1.2.3").Common
+	s := machineSettings(t, r, "m-5", "10.1.2.3").Common
 	if *set.Spec.Replicas != 5 || len(s.Acceptors) != 5 || s.LogLevel != "debug" || s.ConsulListen == "" {
 		t.Errorf("%d pods have the settings %+v", *set.Spec.Replicas, s)
 	}
 	if budget := objectsOf[*policyv1.PodDisruptionBudget](r)[0]; budget.Spec.MinAvailable.IntVal != 3 {
-		t.Errorf("the budget is %v", budget.Spec.MinAvailable)
+		t.Errorf("the disruption budget's minAvailable = %v, want 3", budget.Spec.MinAvailable)
 	}
 }
 
 func TestChartOpensDNSAndLetsChecksOut(t *testing.T) {
 	r := renderChart(t, "dns.enabled=true,checkNetworks={10.244.0.0/16,fd00::/64},tls.enabled=false")
-	nodes := machineIn(t, r, "m-1", "10.1.2.3").Nodes
+	nodes := machineSettings(t, r, "m-1", "10.1.2.3").Nodes
 	if s := nodes[len(nodes)-1]; s.DNSListen == "" || len(s.Catalog.Networks) != 2 {
 		t.Errorf("a pod has the settings %+v", s)
 	}
@@ -169,6 +170,8 @@ func TestChartRefusesWrongValues(t *testing.T) {
 	}
 }
 
+// By default the chart makes a closed cluster, which requires TLS and a user, and it creates a user for programs. Each
+// case turns one of these off.
 func TestChartClosesANewClusterUnlessItIsToldNotTo(t *testing.T) {
 	for values, want := range map[string]struct {
 		insecure     string
@@ -191,7 +194,7 @@ func TestChartClosesANewClusterUnlessItIsToldNotTo(t *testing.T) {
 }
 
 func TestProductionIsNotInsecure(t *testing.T) {
-	settings := copiesByName(rendering(t, "production"))["ConfigMap paxos-config"].(*corev1.ConfigMap).Data
+	settings := copiesByName(getRendering(t, "production"))["ConfigMap paxos-config"].(*corev1.ConfigMap).Data
 	if settings["PAXOS_INSECURE"] != "false" || settings["PAXOS_TLS_REQUIRE"] != "all" {
 		t.Errorf("the settings are %v", settings)
 	}

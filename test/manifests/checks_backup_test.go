@@ -13,12 +13,15 @@ import (
 	networkingv1 "k8s.io/api/networking/v1"
 )
 
+// A rendering is the set of Kubernetes objects that kustomize produces for an overlay, or for base with components.
+// Each check of a rendering returns its findings: one message for each problem.
+
 // checkBackup checks that one backup runs at a time, and ends before the next is due. Its pod is not a node, and has no
 // more rights than a node.
-func checkBackup(r *rendered) []string {
+func checkBackup(r *rendering) []string {
 	var f findings
 	jobs := objectsOf[*batchv1.CronJob](r)
-	if !strings.HasPrefix(r.name, combined+"backup") {
+	if !strings.HasPrefix(r.name, basePlus+"backup") {
 		f.expect("number of CronJobs", len(jobs), 0)
 		return append(f, checkFollower(r)...)
 	}
@@ -59,9 +62,9 @@ func checkBackup(r *rendered) []string {
 	return append(f, checkBackupDestination(r, pod.Spec, c)...)
 }
 
-// checkFollower checks the one Deployment of components/archive that is not a node.
-func checkFollower(r *rendered) (f findings) {
-	if r.name != combined+"archive" {
+// checkFollower checks the archive's follower: the one Deployment of components/archive that is not a node.
+func checkFollower(r *rendering) (f findings) {
+	if r.name != basePlus+"archive" {
 		return nil
 	}
 	all := objectsOf[*appsv1.Deployment](r)
@@ -74,14 +77,14 @@ func checkFollower(r *rendered) (f findings) {
 	f.expect("command line", slices.Concat(c.Command, c.Args),
 		[]string{"paxosctl", "backup", "--to", "$(BACKUP_TO)", "--follow", "--keep-for", "7d"})
 	return slices.Concat(f, hardeningViolations("backup", pod), resourceViolations("backup", c),
-		checkOwnKey("backup", pod, true),
+		checkTLSSecret("backup", pod, true),
 		checkBackupDestination(r, pod, c))
 }
 
 // checkBackupDestination checks that backups go to a directory on the claim, or to the bucket that the Secret names.
-func checkBackupDestination(r *rendered, pod corev1.PodSpec, c corev1.Container) []string {
+func checkBackupDestination(r *rendering, pod corev1.PodSpec, c corev1.Container) []string {
 	var f findings
-	if r.name == combined+"backup" {
+	if r.name == basePlus+"backup" {
 		if len(pod.Volumes) != 2 || len(c.VolumeMounts) != 2 || pod.Volumes[0].Name != c.VolumeMounts[0].Name {
 			return []string{"there is not one volume that is mounted, beside the certificate"}
 		}
@@ -94,7 +97,7 @@ func checkBackupDestination(r *rendered, pod corev1.PodSpec, c corev1.Container)
 				rolePorts[roleOfID(p.Name)] == 0
 		})
 		if !found {
-			f.addf("the volume is no claim of its own")
+			f.addf("the backup's volume is not a claim of its own")
 		}
 		return f
 	}
@@ -106,13 +109,13 @@ func checkBackupDestination(r *rendered, pod corev1.PodSpec, c corev1.Container)
 	return f
 }
 
-// backupDefects returns defects to plant in components/backup. Each has the check that must find it, a text of the
-// finding, and the change.
+// backupDefects returns mistakes to plant in components/backup. Each has the check that must find it, a text that the
+// finding must contain, and the change.
 func backupDefects() map[string]defect {
-	job := func(damage func(*batchv1.CronJobSpec, *corev1.PodTemplateSpec)) func(*rendered) {
-		return func(r *rendered) {
+	job := func(mutate func(*batchv1.CronJobSpec, *corev1.PodTemplateSpec)) func(*rendering) {
+		return func(r *rendering) {
 			c := objectsOf[*batchv1.CronJob](r)[0]
-			damage(&c.Spec, &c.Spec.JobTemplate.Spec.Template)
+			mutate(&c.Spec, &c.Spec.JobTemplate.Spec.Template)
 		}
 	}
 	return map[string]defect{
@@ -126,11 +129,11 @@ func backupDefects() map[string]defect {
 			})},
 		"a backup every minute": {"backup", "once an hour",
 			job(func(s *batchv1.CronJobSpec, _ *corev1.PodTemplateSpec) { s.Schedule = "* * * * *" })},
-		"a backup that gossip finds": {"backup", "taken for a node", job(func(_ *batchv1.CronJobSpec,
+		"a backup with a node's label": {"backup", "taken for a node", job(func(_ *batchv1.CronJobSpec,
 			p *corev1.PodTemplateSpec) {
 			p.Labels["app.kubernetes.io/name"] = "paxos"
 		})},
-		"a backup with a token": {"backup", "automount",
+		"a backup with a service account token": {"backup", "automount",
 			job(func(_ *batchv1.CronJobSpec, p *corev1.PodTemplateSpec) { p.Spec.AutomountServiceAccountToken = nil })},
 		"a backup of another version": {"backup", "image", job(func(_ *batchv1.CronJobSpec,
 			p *corev1.PodTemplateSpec) {
@@ -140,16 +143,18 @@ func backupDefects() map[string]defect {
 			job(func(_ *batchv1.CronJobSpec, p *corev1.PodTemplateSpec) {
 				p.Spec.Volumes[0].PersistentVolumeClaim.ClaimName = "learner1"
 			})},
-		"a backup that asks nobody": {"backup", "PAXOS_ENDPOINTS",
+		"a backup with a wrong endpoint": {"backup", "PAXOS_ENDPOINTS",
 			job(func(_ *batchv1.CronJobSpec, p *corev1.PodTemplateSpec) {
 				setEnv(&p.Spec.Containers[0], "PAXOS_ENDPOINTS", "clients:6000")
 			})},
 	}
 }
 
+// The test changes the bucket's NetworkPolicy in several ways. Each change must show as a mismatch with the table of
+// allowed connections.
 func TestBucketPolicyOpensOnlyTheBucket(t *testing.T) {
-	name := combined + "backup-to-bucket"
-	for wantText, damage := range map[string]func(*networkingv1.NetworkPolicySpec){
+	name := basePlus + "backup-to-bucket"
+	for wantText, mutate := range map[string]func(*networkingv1.NetworkPolicySpec){
 		"from backup to user TCP 80": func(s *networkingv1.NetworkPolicySpec) {
 			s.Egress[0] = networkingv1.NetworkPolicyEgressRule{}
 		},
@@ -158,8 +163,8 @@ func TestBucketPolicyOpensOnlyTheBucket(t *testing.T) {
 			s.Egress[0].To[0].IPBlock.CIDR = "192.0.0.0/16"
 		},
 	} {
-		broken := rendering(t, name).clone()
-		editPolicy("backup-to-bucket", damage)(broken)
+		broken := getRendering(t, name).clone()
+		editPolicy("backup-to-bucket", mutate)(broken)
 		found, _ := policyMismatches(broken, extraAccessOf[name])
 		if !slices.ContainsFunc(found, func(f string) bool { return strings.HasPrefix(f, wantText+":") }) {
 			t.Errorf("no finding begins with %q", wantText)

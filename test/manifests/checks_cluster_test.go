@@ -14,8 +14,11 @@ import (
 	"paxos/paxos"
 )
 
+// A rendering is the set of Kubernetes objects that kustomize produces for an overlay, or for base with components.
+// Each check of a rendering returns its findings: one message for each problem.
+
 // checkDisruption checks that evictions never break the quorum, and that some pod can always be evicted.
-func checkDisruption(r *rendered) []string {
+func checkDisruption(r *rendering) []string {
 	var f findings
 	var acceptors paxos.Seeds
 	for id := range strings.SplitSeq(configMap(r, configName).Data["PAXOS_ACCEPTORS"], ",") {
@@ -28,10 +31,10 @@ func checkDisruption(r *rendered) []string {
 	for _, roleName := range roles {
 		b := budgets[string(roleName)+"s"]
 		if b == nil || b.Spec.MinAvailable == nil || b.Spec.MaxUnavailable != nil {
-			f.addf("there is no PodDisruptionBudget of %ss that says how many must stay", roleName)
+			f.addf("there is no PodDisruptionBudget of %ss with minAvailable", roleName)
 			continue
 		}
-		minAvailable, total := b.Spec.MinAvailable, len(ofRole(r, string(roleName)))
+		minAvailable, total := b.Spec.MinAvailable, len(nodeIDsOfRole(r, string(roleName)))
 		if minAvailable.IntValue() < 1 || minAvailable.IntValue() >= total {
 			f.addf("%s of %d %ss must stay", minAvailable, total, roleName)
 		}
@@ -45,7 +48,7 @@ func checkDisruption(r *rendered) []string {
 
 // checkAdmission checks that a request for a second pod with the same id is refused, even from kubectl scale. test/e2e
 // tests the meaning of the expressions.
-func checkAdmission(r *rendered) []string {
+func checkAdmission(r *rendering) []string {
 	var f findings
 	const name = "paxos-one-pod-per-node"
 	policies, bindings := objectsOf[*admissionv1.ValidatingAdmissionPolicy](r),
@@ -72,15 +75,17 @@ func checkAdmission(r *rendered) []string {
 				}
 			}
 		}
-		for _, want := range []string{"apps/deployments CREATE", "apps/deployments UPDATE", "apps/deployments/scale UPDATE"} {
+		for _, want := range []string{"apps/deployments CREATE", "apps/deployments UPDATE",
+			"apps/deployments/scale UPDATE"} {
 			if !seen[want] {
-				f.addf("the policy is not asked about %s", want)
+				f.addf("the policy does not cover %s", want)
 			}
 		}
 	}
 	f.expect("the binding's policy", b.Spec.PolicyName, name)
 	f.expect("what the binding does", b.Spec.ValidationActions, []admissionv1.ValidationAction{admissionv1.Deny})
-	if m := b.Spec.MatchResources; m == nil || m.NamespaceSelector == nil || m.NamespaceSelector.MatchLabels["kubernetes.io/metadata.name"] != namespace {
+	if m := b.Spec.MatchResources; m == nil || m.NamespaceSelector == nil ||
+		m.NamespaceSelector.MatchLabels["kubernetes.io/metadata.name"] != namespace {
 		f.addf("the binding is not for the namespace %s alone", namespace)
 	}
 	return f
@@ -88,11 +93,11 @@ func checkAdmission(r *rendered) []string {
 
 // checkReferences checks that the objects that a pod or an Ingress names exist. Only Secrets may be missing, because
 // the deploy script creates them.
-func checkReferences(r *rendered) []string {
+func checkReferences(r *rendering) []string {
 	var f findings
 	for _, d := range nodes(r) {
 		spec := d.Spec.Template.Spec
-		key := false
+		mountsGossipKey := false
 		for _, v := range spec.Volumes {
 			switch {
 			case v.Name == tlsVolume: // checkTLS
@@ -100,21 +105,21 @@ func checkReferences(r *rendered) []string {
 			case v.Secret != nil:
 				f.expect(d.Name+": Secret of volume "+v.Name, v.Secret.SecretName, "paxos-gossip-key")
 				f.expect(d.Name+": it is optional", v.Secret.Optional != nil && *v.Secret.Optional, false)
-				key = key || len(v.Secret.Items) == 0
+				mountsGossipKey = mountsGossipKey || len(v.Secret.Items) == 0
 			case v.PersistentVolumeClaim != nil:
 				f.expect(d.Name+": claim of volume "+v.Name, v.PersistentVolumeClaim.ClaimName, d.Name)
 			default:
 				f.addf("%s: volume %s is neither a Secret nor a claim", d.Name, v.Name)
 			}
 		}
-		if !key {
+		if !mountsGossipKey {
 			f.addf("%s does not mount the gossip key", d.Name)
 		}
-		froms := container(d).EnvFrom
-		if len(froms) != 1 || froms[0].ConfigMapRef == nil || froms[0].ConfigMapRef.Optional != nil {
+		envSources := container(d).EnvFrom
+		if len(envSources) != 1 || envSources[0].ConfigMapRef == nil || envSources[0].ConfigMapRef.Optional != nil {
 			f.addf("%s does not take the ConfigMap", d.Name)
-		} else if configMap(r, froms[0].ConfigMapRef.Name).Name == "" {
-			f.addf("%s: there is no ConfigMap %s", d.Name, froms[0].ConfigMapRef.Name)
+		} else if configMap(r, envSources[0].ConfigMapRef.Name).Name == "" {
+			f.addf("%s: there is no ConfigMap %s", d.Name, envSources[0].ConfigMapRef.Name)
 		}
 	}
 	for _, i := range objectsOf[*networkingv1.Ingress](r) {
@@ -131,7 +136,7 @@ func checkReferences(r *rendered) []string {
 
 // checkVolumes checks that every volume is mounted, that every mount has a volume, and that the program's paths are
 // inside mounts.
-func checkVolumes(r *rendered) []string {
+func checkVolumes(r *rendering) []string {
 	var f findings
 	for _, d := range nodes(r) {
 		c := container(d)
@@ -149,7 +154,8 @@ func checkVolumes(r *rendered) []string {
 			switch {
 			case v.Name == tlsVolume: // checkTLS
 			case v.Secret != nil:
-				f.expect(d.Name+": the gossip key's file", path.Join(m.MountPath, "key"), env(c, "PAXOS_GOSSIP_KEY_FILE"))
+				f.expect(d.Name+": the gossip key's file", path.Join(m.MountPath, "key"),
+					env(c, "PAXOS_GOSSIP_KEY_FILE"))
 			case v.PersistentVolumeClaim != nil && !strings.HasPrefix(env(c, "PAXOS_DATA"), m.MountPath+"/"):
 				f.addf("%s: PAXOS_DATA is %q, which is not on the claim at %s", d.Name,
 					env(c, "PAXOS_DATA"), m.MountPath)
@@ -165,7 +171,8 @@ func checkVolumes(r *rendered) []string {
 	return f
 }
 
-// nodePort returns a node's port outside the cluster: 3030N, 3040N, 3050N or 3060N.
+// nodePort returns a node's port outside the cluster: 3030N for proposerN, 3040N for acceptorN, 3050N for learnerN, and
+// 3060N for clientN.
 func nodePort(id string) int32 {
 	var n int32
 	_, _ = fmt.Sscanf(strings.TrimPrefix(id, roleOfID(id)), "%d", &n)
@@ -173,7 +180,7 @@ func nodePort(id string) int32 {
 }
 
 // checkNodePorts checks that each node has the node port for its name, or that no node has one.
-func checkNodePorts(r *rendered) []string {
+func checkNodePorts(r *rendering) []string {
 	var f findings
 	seen := map[int32]string{}
 	wanted := []string{}
@@ -193,7 +200,7 @@ func checkNodePorts(r *rendered) []string {
 			}
 			f.expect("Service "+s.Name+": node port", p.NodePort, nodePort(s.Name))
 			if other := seen[p.NodePort]; other != "" {
-				f.addf("node port %d is %s's and %s's", p.NodePort, other, s.Name)
+				f.addf("node port %d is used by both %s and %s", p.NodePort, other, s.Name)
 			}
 			seen[p.NodePort] = s.Name
 		}
@@ -203,7 +210,7 @@ func checkNodePorts(r *rendered) []string {
 }
 
 // checkConnections compares the NetworkPolicies with the table of allowed connections.
-func checkConnections(r *rendered) []string {
+func checkConnections(r *rendering) []string {
 	found, _ := policyMismatches(r, extraAccessOf[r.name])
 	return found
 }

@@ -16,42 +16,45 @@ import (
 	"paxos/paxos"
 )
 
+// A rendering is the set of Kubernetes objects that kustomize produces for an overlay, or for base with components.
+// Each check of a rendering returns its findings: one message for each problem.
+
 const configName = "paxos-config"
 
 // perNodeFlags are the flags that the ConfigMap must leave out, with the reason.
 var perNodeFlags = map[string]string{
-	"id":               "each pod's own: its label app",
+	"id":               "taken from each pod's label app",
 	"listen":           "each role's own port, in its template",
 	"advertise":        "the pod's address, in its template",
-	"gossip-listen":    "the same port for all, in the pod's template beside the container's",
+	"gossip-listen":    "set in the pod's template, beside the container's port",
 	"gossip-advertise": "the pod's address, in its template",
 	"gossip-key-file":  "where the pod's template mounts the Secret",
 	"data":             "where the pod's template mounts the claim",
 	"local":            "for nodes that all run on one machine; pods do not",
-	"etcd-listen":      "beside the container's port, by components/etcd",
+	"etcd-listen":      "set by components/etcd, beside the container's port",
 	"metrics-listen":   "a further port of the container; pods serve /metrics on their role's port",
-	"consul-listen":    "beside the container's port, by components/consul",
+	"consul-listen":    "set by components/consul, beside the container's port",
 }
 
 // nonDefaults lists, by rendering, the flags that differ from their default, with the reason. "" stands for all
 // renderings.
 var nonDefaults = map[string]map[string]string{
 	"": {
-		"join":             "by the headless Service; on one machine nodes are told of each other",
-		"lock-wait":        "the successor of a deleted pod starts while the old one still ends",
+		"join":             "pods find each other through the headless Service",
+		"lock-wait":        "a replacement pod may start while the deleted one is still stopping",
 		"log-format":       "pods' logs are read by programs",
-		"disk-limit-bytes": "below the memory limit and the size of the volume (checkRoom)",
+		"disk-limit-bytes": "below the memory limit and the size of the volume (checkDiskLimits)",
 		"snapshot-bytes":   "acceptors hold the log of one to two snapshots, below that limit",
 		"etcd-advertise":   "a pod's address changes, and no certificate names it",
 	},
 	"five-acceptors":     {"acceptors": "there are five"},
-	combined + "ingress": {"hosts": "the name of the Ingress"},
+	basePlus + "ingress": {"hosts": "the name of the Ingress"},
 }
 
 var roles = []paxos.RoleName{paxos.ProposerRole, paxos.AcceptorRole, paxos.LearnerRole, paxos.ClientRole}
 
-// flags are all flags of all roles, by name.
-func flags() map[string]*pflag.Flag {
+// allFlags are all flags of all roles, by name.
+func allFlags() map[string]*pflag.Flag {
 	all := map[string]*pflag.Flag{}
 	for _, r := range roles {
 		flagsOf(r).VisitAll(func(f *pflag.Flag) { all[f.Name] = f })
@@ -67,11 +70,11 @@ func flagsOf(role paxos.RoleName) *pflag.FlagSet {
 
 // checkTunables checks that the ConfigMap has every tunable setting and no unknown one. A value may differ from the
 // default only with a reason.
-func checkTunables(r *rendered) []string {
+func checkTunables(r *rendering) []string {
 	var f findings
 	data := configMap(r, configName).Data
 	known := map[string]bool{}
-	all := flags()
+	all := allFlags()
 	for _, name := range slices.Sorted(maps.Keys(all)) {
 		flag, key := all[name], config.EnvName(name)
 		known[key] = true
@@ -111,11 +114,11 @@ func checkTunables(r *rendered) []string {
 }
 
 // checkConfiguration checks that the configured acceptors and learners are exactly the deployed ones.
-func checkConfiguration(r *rendered) []string {
+func checkConfiguration(r *rendering) []string {
 	var f findings
 	data := configMap(r, configName).Data
-	f.expect("PAXOS_ACCEPTORS", data["PAXOS_ACCEPTORS"], strings.Join(ofRole(r, "acceptor"), ","))
-	f.expect("PAXOS_LEARNERS", data["PAXOS_LEARNERS"], strings.Join(ofRole(r, "learner"), ","))
+	f.expect("PAXOS_ACCEPTORS", data["PAXOS_ACCEPTORS"], strings.Join(nodeIDsOfRole(r, "acceptor"), ","))
+	f.expect("PAXOS_LEARNERS", data["PAXOS_LEARNERS"], strings.Join(nodeIDsOfRole(r, "learner"), ","))
 	// Nodes find each other through a headless Service.
 	host, _, _ := strings.Cut(data["PAXOS_JOIN"], ":")
 	if s := service(r, host); s == nil || s.Spec.ClusterIP != corev1.ClusterIPNone {
@@ -125,7 +128,7 @@ func checkConfiguration(r *rendered) []string {
 }
 
 // checkSettings checks that the program accepts each pod's complete settings.
-func checkSettings(r *rendered) []string {
+func checkSettings(r *rendering) []string {
 	var f findings
 	for _, d := range nodes(r) {
 		variables, err := environment(r, d)
@@ -135,7 +138,7 @@ func checkSettings(r *rendered) []string {
 		}
 		set := pflag.NewFlagSet(d.Name, pflag.ContinueOnError)
 		s := storeconfig.Flags(set, paxos.RoleName(roleOfID(d.Name)))
-		all := flags()
+		all := allFlags()
 		for _, key := range slices.Sorted(maps.Keys(variables)) {
 			name := strings.ReplaceAll(strings.ToLower(strings.TrimPrefix(key, "PAXOS_")), "_", "-")
 			switch {
@@ -147,7 +150,7 @@ func checkSettings(r *rendered) []string {
 					f.addf("%s: %s: %v", d.Name, key, err)
 				}
 			case !inConfigMap(r, key):
-				f.addf("%s: %s is none of a %s's settings", d.Name, key, roleOfID(d.Name))
+				f.addf("%s: %s is not a setting of a %s", d.Name, key, roleOfID(d.Name))
 			}
 		}
 		s.TLS = config.TLS{} // Check would read files that only a pod has; checkTLS looks at these settings
@@ -159,13 +162,13 @@ func checkSettings(r *rendered) []string {
 	return f
 }
 
-func inConfigMap(r *rendered, key string) bool {
+func inConfigMap(r *rendering, key string) bool {
 	_, present := configMap(r, configName).Data[key]
 	return present
 }
 
 // environment returns the variables that the kubelet would give a pod.
-func environment(r *rendered, d *appsv1.Deployment) (map[string]string, error) {
+func environment(r *rendering, d *appsv1.Deployment) (map[string]string, error) {
 	variables := map[string]string{}
 	c := container(d)
 	for _, from := range c.EnvFrom {
@@ -201,10 +204,10 @@ func environment(r *rendered, d *appsv1.Deployment) (map[string]string, error) {
 	return variables, nil
 }
 
-// checkRoom checks that the limits fit. An acceptor uses a little memory for each slot in its journal, and a slot takes
-// at least a sector, so the journal's limit must be below GOMEMLIMIT. It must also fit the volume. A learner's volume
-// must hold three snapshots: two complete ones, and one being written.
-func checkRoom(r *rendered) []string {
+// checkDiskLimits checks that the limits fit. An acceptor uses a little memory for each slot in its journal, and a slot
+// takes at least a sector, so the journal's limit must be below GOMEMLIMIT. It must also fit the volume. A learner's
+// volume must hold three snapshots: two complete ones, and one being written.
+func checkDiskLimits(r *rendering) []string {
 	var f findings
 	data := configMap(r, configName).Data
 	journal, err := resource.ParseQuantity(data["PAXOS_DISK_LIMIT_BYTES"])

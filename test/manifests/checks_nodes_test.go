@@ -11,14 +11,17 @@ import (
 	"k8s.io/apimachinery/pkg/labels"
 )
 
+// A rendering is the set of Kubernetes objects that kustomize produces for an overlay, or for base with components.
+// Each check of a rendering returns its findings: one message for each problem.
+
 // checkNodes checks that each node has one Deployment, which never has two pods.
-func checkNodes(r *rendered) []string {
+func checkNodes(r *rendering) []string {
 	var f findings
 	var have []string
 	for _, d := range nodes(r) {
 		have = append(have, d.Name)
 		if d.Spec.Replicas == nil || *d.Spec.Replicas != 1 {
-			f.addf("%s does not say that it has one replica", d.Name)
+			f.addf("%s does not set replicas to 1", d.Name)
 		}
 		f.expect(d.Name+": strategy", d.Spec.Strategy.Type, appsv1.RecreateDeploymentStrategyType)
 		f.expect(d.Name+": minReadySeconds", d.Spec.MinReadySeconds, 0)
@@ -29,7 +32,7 @@ func checkNodes(r *rendered) []string {
 }
 
 // checkNamespaces checks that all objects are in the namespace, and that it enforces the restricted profile.
-func checkNamespaces(r *rendered) []string {
+func checkNamespaces(r *rendering) []string {
 	var f findings
 	for _, o := range r.objects {
 		m, err := meta.Accessor(o)
@@ -39,24 +42,27 @@ func checkNamespaces(r *rendered) []string {
 		}
 		kind := o.GetObjectKind().GroupVersionKind().Kind
 		want := namespace
-		if slices.Contains([]string{"Namespace", "ValidatingAdmissionPolicy", "ValidatingAdmissionPolicyBinding", "ClusterRole", "ClusterRoleBinding"}, kind) {
+		if slices.Contains([]string{"Namespace", "ValidatingAdmissionPolicy", "ValidatingAdmissionPolicyBinding",
+			"ClusterRole", "ClusterRoleBinding"}, kind) {
 			want = ""
 		}
 		f.expect(kind+" "+m.GetName()+": namespace", m.GetNamespace(), want)
-		f.expect(kind+" "+m.GetName()+": label app.kubernetes.io/part-of", m.GetLabels()["app.kubernetes.io/part-of"], "paxos")
+		f.expect(kind+" "+m.GetName()+": label app.kubernetes.io/part-of", m.GetLabels()["app.kubernetes.io/part-of"],
+			"paxos")
 	}
 	all := objectsOf[*corev1.Namespace](r)
 	if len(all) != 1 || all[0].Name != namespace {
 		f.addf("there is not the one namespace %s", namespace)
 		return f
 	}
-	f.expect("the profile that the namespace enforces", all[0].Labels["pod-security.kubernetes.io/enforce"], "restricted")
+	f.expect("the profile that the namespace enforces", all[0].Labels["pod-security.kubernetes.io/enforce"],
+		"restricted")
 	f.expect("its version", all[0].Labels["pod-security.kubernetes.io/enforce-version"], "latest")
 	return f
 }
 
 // checkLabels checks the labels by which scripts, policies and operators select.
-func checkLabels(r *rendered) []string {
+func checkLabels(r *rendering) []string {
 	var f findings
 	for _, d := range nodes(r) {
 		want := map[string]string{"app": d.Name, "role": roleOfID(d.Name), "app.kubernetes.io/name": "paxos",
@@ -71,8 +77,8 @@ func checkLabels(r *rendered) []string {
 	return f
 }
 
-// selected lists the nodes whose pods a selector selects.
-func selected(r *rendered, s labels.Selector) (list []string) {
+// selectedNodes lists the nodes whose pods a selector selects.
+func selectedNodes(r *rendering, s labels.Selector) (list []string) {
 	for _, d := range nodes(r) {
 		if s.Matches(labels.Set(d.Spec.Template.Labels)) {
 			list = append(list, d.Name)
@@ -82,7 +88,7 @@ func selected(r *rendered, s labels.Selector) (list []string) {
 	return list
 }
 
-func ofRole(r *rendered, wanted string) (list []string) {
+func nodeIDsOfRole(r *rendering, wanted string) (list []string) {
 	for _, d := range nodes(r) {
 		if roleOfID(d.Name) == wanted {
 			list = append(list, d.Name)
@@ -94,7 +100,7 @@ func ofRole(r *rendered, wanted string) (list []string) {
 
 // checkSelectors checks that a node's Deployment and Service select only its pod, and that other selectors select only
 // their intended pods.
-func checkSelectors(r *rendered) []string {
+func checkSelectors(r *rendering) []string {
 	var f findings
 	selectedBy := func(s *metav1.LabelSelector) []string {
 		selector, err := metav1.LabelSelectorAsSelector(s)
@@ -102,7 +108,7 @@ func checkSelectors(r *rendered) []string {
 			f.addf("%v", err)
 			return nil
 		}
-		return selected(r, selector)
+		return selectedNodes(r, selector)
 	}
 	var all []string
 	for _, d := range nodes(r) {
@@ -114,16 +120,17 @@ func checkSelectors(r *rendered) []string {
 		want := []string{s.Name}
 		switch {
 		case s.Name == "client" || frontEndPorts[s.Name] != 0:
-			want = ofRole(r, "client")
+			want = nodeIDsOfRole(r, "client")
 		case s.Name == "paxos-gossip":
 			want = all
 		case rolePorts[roleOfID(s.Name)] == 0:
 			want = nil
 		}
-		f.expect("what Service "+s.Name+" selects", selected(r, labels.SelectorFromValidatedSet(s.Spec.Selector)), want)
+		f.expect("what Service "+s.Name+" selects", selectedNodes(r, labels.SelectorFromValidatedSet(s.Spec.Selector)),
+			want)
 	}
 	for _, b := range objectsOf[*policyv1.PodDisruptionBudget](r) {
-		want := ofRole(r, roleOfID(b.Spec.Selector.MatchLabels["role"]))
+		want := nodeIDsOfRole(r, roleOfID(b.Spec.Selector.MatchLabels["role"]))
 		f.expect("what PodDisruptionBudget "+b.Name+" selects", selectedBy(b.Spec.Selector), want)
 		f.expect("its name", b.Name, b.Spec.Selector.MatchLabels["role"]+"s")
 	}
@@ -131,7 +138,7 @@ func checkSelectors(r *rendered) []string {
 }
 
 // checkServices checks that there is a Service for each node, one for gossip and one for users.
-func checkServices(r *rendered) []string {
+func checkServices(r *rendering) []string {
 	var f findings
 	for _, d := range nodes(r) {
 		s := service(r, d.Name)
@@ -140,7 +147,7 @@ func checkServices(r *rendered) []string {
 			continue
 		}
 		f.expect("Service "+s.Name+": publishNotReadyAddresses", s.Spec.PublishNotReadyAddresses, true)
-		want := []string{port("http", rolePorts[roleOfID(d.Name)], tcp)}
+		want := []string{portText("http", rolePorts[roleOfID(d.Name)], tcp)}
 		if roleOfID(d.Name) == "client" {
 			want = append(want, webPort)
 		}
@@ -150,12 +157,13 @@ func checkServices(r *rendered) []string {
 		f.addf("there is no Service client for users")
 	} else {
 		f.expect("Service client: publishNotReadyAddresses", s.Spec.PublishNotReadyAddresses, false)
-		f.expect("Service client: ports", portsOf(s), []string{port("http", 6000, tcp), webPort})
+		f.expect("Service client: ports", portsOf(s), []string{portText("http", 6000, tcp), webPort})
 	}
 	for _, s := range objectsOf[*corev1.Service](r) {
 		for _, p := range s.Spec.Ports {
 			if p.Protocol == tcp && (p.AppProtocol == nil || *p.AppProtocol != "tcp") {
-				f.addf("Service %s: a mesh would read port %s as HTTP, and refuse the streams of nodes", s.Name, p.Name)
+				f.addf("Service %s: a service mesh would read port %s as HTTP, and refuse the streams of nodes", s.Name,
+					p.Name)
 			}
 		}
 	}
@@ -166,14 +174,15 @@ func checkServices(r *rendered) []string {
 	}
 	f.expect("Service paxos-gossip: clusterIP", s.Spec.ClusterIP, corev1.ClusterIPNone)
 	f.expect("Service paxos-gossip: publishNotReadyAddresses", s.Spec.PublishNotReadyAddresses, true)
-	f.expect("Service paxos-gossip: ports", portsOf(s), []string{port("gossip", 7946, tcp), port("gossip-udp", 7946, udp)})
+	f.expect("Service paxos-gossip: ports", portsOf(s),
+		[]string{portText("gossip", 7946, tcp), portText("gossip-udp", 7946, udp)})
 	return f
 }
 
 // webPort is a client service's second port. Browsers refuse the first.
 const webPort = "TCP web 6001 to http"
 
-func port(name string, number int32, protocol corev1.Protocol) string {
+func portText(name string, number int32, protocol corev1.Protocol) string {
 	return string(protocol) + " " + name + " " + itoa(number) + " to " + name
 }
 
@@ -185,13 +194,14 @@ func portsOf(s *corev1.Service) (list []string) {
 }
 
 // checkClaims checks that each node with durable state has its own disk. Apart from these nodes, only backups have one.
-func checkClaims(r *rendered) []string {
+func checkClaims(r *rendering) []string {
 	var f findings
 	var have, want []string
 	for _, c := range objectsOf[*corev1.PersistentVolumeClaim](r) {
 		have = append(have, c.Name)
 		f.expect(c.Name+": label app of the claim", c.Labels["app"], c.Name)
-		if len(c.Spec.AccessModes) != 1 || c.Spec.AccessModes[0] != corev1.ReadWriteOnce && c.Spec.AccessModes[0] != corev1.ReadWriteOncePod {
+		if len(c.Spec.AccessModes) != 1 || c.Spec.AccessModes[0] != corev1.ReadWriteOnce &&
+			c.Spec.AccessModes[0] != corev1.ReadWriteOncePod {
 			f.addf("%s: access modes are %v", c.Name, c.Spec.AccessModes)
 		}
 		if c.Spec.Resources.Requests.Storage().IsZero() {
@@ -210,7 +220,7 @@ func checkClaims(r *rendered) []string {
 			f.addf("%s does not mount the claim %s", d.Name, d.Name)
 		}
 	}
-	if r.name == combined+"backup" {
+	if r.name == basePlus+"backup" {
 		want = append(want, "backups")
 	}
 	slices.Sort(have)

@@ -12,15 +12,19 @@ import (
 	"k8s.io/apimachinery/pkg/api/resource"
 )
 
+// A rendering is the set of Kubernetes objects that kustomize produces for an overlay, or for base with components.
+// Each check of a rendering returns its findings: one message for each problem.
+
 func itoa(n int32) string { return strconv.Itoa(int(n)) }
 
 // checkContainers checks that each pod runs one program, at the standard ports.
-func checkContainers(r *rendered) []string {
+func checkContainers(r *rendering) []string {
 	var f findings
 	for _, d := range nodes(r) {
 		spec := d.Spec.Template.Spec
 		f.expect(d.Name+": number of containers", len(spec.Containers), 1)
-		f.expect(d.Name+": number of others", len(spec.InitContainers)+len(spec.EphemeralContainers), 0)
+		f.expect(d.Name+": number of init and ephemeral containers",
+			len(spec.InitContainers)+len(spec.EphemeralContainers), 0)
 		c, number := container(d), itoa(rolePorts[roleOfID(d.Name)])
 		f.expect(d.Name+": container", c.Name, roleOfID(d.Name))
 		f.expect(d.Name+": command", c.Command, []string{roleOfID(d.Name)})
@@ -35,8 +39,10 @@ func checkContainers(r *rendered) []string {
 			ports = append(ports, "TCP "+api+" "+itoa(frontEndPorts[api]))
 		}
 		f.expect(d.Name+": ports", have, ports)
-		for name, want := range map[string]string{"PAXOS_LISTEN": "0.0.0.0:" + number, "PAXOS_ADVERTISE": "$(POD_IP):" + number,
-			"PAXOS_GOSSIP_LISTEN": "0.0.0.0:7946", "PAXOS_GOSSIP_ADVERTISE": "$(POD_IP):7946", "PAXOS_GOSSIP_KEY_FILE": "/etc/paxos/gossip/key"} {
+		for name, want := range map[string]string{"PAXOS_LISTEN": "0.0.0.0:" + number,
+			"PAXOS_ADVERTISE":     "$(POD_IP):" + number,
+			"PAXOS_GOSSIP_LISTEN": "0.0.0.0:7946", "PAXOS_GOSSIP_ADVERTISE": "$(POD_IP):7946",
+			"PAXOS_GOSSIP_KEY_FILE": "/etc/paxos/gossip/key"} {
 			f.expect(d.Name+": "+name, env(c, name), want)
 		}
 		f = append(f, checkEnvOrder(d.Name, c)...)
@@ -55,27 +61,28 @@ func checkEnvOrder(id string, c corev1.Container) []string {
 			_, rest, _ = strings.Cut(rest, "$(")
 			name, rest, _ = strings.Cut(rest, ")")
 			if !seen[name] {
-				f.addf("%s: %s uses %s, which is not said before it", id, v.Name, name)
+				f.addf("%s: %s uses %s, which is not defined before it", id, v.Name, name)
 			}
 		}
 		if seen[v.Name] {
-			f.addf("%s: %s is said twice", id, v.Name)
+			f.addf("%s: %s is defined twice", id, v.Name)
 		}
 		seen[v.Name] = true
 	}
 	return f
 }
 
-// checkProbes checks that liveness depends on the loop and the disk, never on the quorum (DESIGN 5).
-func checkProbes(r *rendered) []string {
+// checkProbes checks that liveness depends on the node's loop and disk, never on the quorum.
+func checkProbes(r *rendering) []string {
 	var f findings
 	for _, d := range nodes(r) {
 		c := container(d)
 		for _, p := range []struct {
-			name, path string
-			probe      *corev1.Probe
-			least      time.Duration // how long it must fail before the kubelet acts
-		}{{"startup", "/livez", c.StartupProbe, time.Minute}, {"liveness", "/livez", c.LivenessProbe, 20 * time.Second}, {"readiness", "/readyz", c.ReadinessProbe, 0}} {
+			name, path    string
+			probe         *corev1.Probe
+			minTimeToFail time.Duration // how long it must fail before the kubelet acts
+		}{{"startup", "/livez", c.StartupProbe, time.Minute}, {"liveness", "/livez", c.LivenessProbe, 20 * time.Second},
+			{"readiness", "/readyz", c.ReadinessProbe, 0}} {
 			if p.probe == nil || p.probe.HTTPGet == nil {
 				f.addf("%s has no %s probe over HTTP", d.Name, p.name)
 				continue
@@ -85,7 +92,7 @@ func checkProbes(r *rendered) []string {
 			f.expect(d.Name+": host of the "+p.name+" probe", p.probe.HTTPGet.Host, "")
 			timeToFail := time.Duration(cmp.Or(p.probe.PeriodSeconds, 10)*cmp.Or(p.probe.FailureThreshold,
 				3)) * time.Second
-			if timeToFail < p.least {
+			if timeToFail < p.minTimeToFail {
 				f.addf("%s: the %s probe gives up after %v", d.Name, p.name, timeToFail)
 			}
 		}
@@ -94,7 +101,7 @@ func checkProbes(r *rendered) []string {
 }
 
 // checkHardening checks this project's restrictions on pods, beyond the restricted profile.
-func checkHardening(r *rendered) []string {
+func checkHardening(r *rendering) []string {
 	var f findings
 	for _, d := range nodes(r) {
 		f = append(f, hardeningViolations(d.Name, d.Spec.Template.Spec)...)
@@ -115,8 +122,9 @@ func hardeningViolations(name string, spec corev1.PodSpec) []string {
 		for what, ok := range map[string]bool{
 			"automountServiceAccountToken is not false": isFalse(spec.AutomountServiceAccountToken),
 			"enableServiceLinks is not false":           isFalse(spec.EnableServiceLinks),
-			"it has a service account":                  spec.ServiceAccountName == "" || spec.ServiceAccountName == "default",
-			"runAsNonRoot is not true":                  isTrue(pod.RunAsNonRoot),
+			"it has a service account": spec.ServiceAccountName == "" ||
+				spec.ServiceAccountName == "default",
+			"runAsNonRoot is not true": isTrue(pod.RunAsNonRoot),
 			"it does not run as 65532:65532": pointsTo(pod.RunAsUser, 65532) &&
 				pointsTo(pod.RunAsGroup, 65532) && own.RunAsUser == nil && own.RunAsGroup == nil,
 			"its disks are not group 65532's": pointsTo(pod.FSGroup, 65532),
@@ -139,12 +147,12 @@ func hardeningViolations(name string, spec corev1.PodSpec) []string {
 func pointsTo(n *int64, want int64) bool { return n != nil && *n == want }
 
 // checkResources checks the resource requests, and that the garbage collector's limit is below the kernel's.
-func checkResources(r *rendered) []string {
+func checkResources(r *rendering) []string {
 	var f findings
 	for _, d := range nodes(r) {
 		c := container(d)
 		if !c.Resources.Limits.Cpu().IsZero() && roleOfID(d.Name) == "acceptor" {
-			f.addf("%s has a limit of processor time: it holds back every write", d.Name)
+			f.addf("%s has a processor limit, which would slow every write", d.Name)
 		}
 		f = append(f, resourceViolations(d.Name, c)...)
 	}
@@ -177,7 +185,7 @@ func parseMemoryLimit(text string) int64 {
 }
 
 // checkStopping checks that a stopping node is not killed while it hands over, drains and leaves gossip.
-func checkStopping(r *rendered) []string {
+func checkStopping(r *rendering) []string {
 	var f findings
 	stop, err := stopLimit()
 	if err != nil {
@@ -187,13 +195,13 @@ func checkStopping(r *rendered) []string {
 		need := stop
 		if l := container(d).Lifecycle; l != nil && l.PreStop != nil {
 			if l.PreStop.Sleep == nil {
-				f.addf("%s: preStop is no sleep; the image has no shell", d.Name)
+				f.addf("%s: preStop is not a sleep, and the image has no shell", d.Name)
 				continue
 			}
 			need += time.Duration(l.PreStop.Sleep.Seconds) * time.Second
 		}
 		if grace := graceOf(d); grace < need+need/2 {
-			f.addf("%s: %v of grace; stopping takes up to %v, and half as much again is wanted", d.Name, grace, need)
+			f.addf("%s: the grace period is %v, want 1.5 times the %v that stopping may take", d.Name, grace, need)
 		}
 	}
 	return f
@@ -207,7 +215,7 @@ func graceOf(d *appsv1.Deployment) time.Duration {
 }
 
 // checkImages checks that all nodes have one version, and that a loaded image is not pulled from a registry.
-func checkImages(r *rendered) []string {
+func checkImages(r *rendering) []string {
 	var f findings
 	want := "paxos:local"
 	for i, d := range nodes(r) {
@@ -219,7 +227,7 @@ func checkImages(r *rendered) []string {
 		f.expect(d.Name+": imagePullPolicy", c.ImagePullPolicy, corev1.PullIfNotPresent)
 	}
 	if strings.HasSuffix(want, ":latest") || !strings.Contains(want, ":") {
-		f.addf("image %s: no version is said", want)
+		f.addf("image %s: it has no fixed version", want)
 	}
 	return f
 }

@@ -20,22 +20,27 @@ type expectedShape struct {
 
 var expectedShapes = map[string]expectedShape{
 	"base": {3, false}, "kind": {3, true}, "minikube": {3, true}, "five-acceptors": {5, true}, "production": {3, false},
-	combined + "nodeports": {3, true}, combined + "ingress": {3, false}, combined + "monitoring": {3, false}, combined + "operators": {3, false},
-	combined + "prometheus-operator": {3, false}, combined + "backup": {3, false}, combined +
-		"backup-to-bucket": {3, false}, combined + "archive": {3, false},
-	combined + "tls": {3, false}, combined + "tls-only": {3, false}, combined + "users": {3, false},
-	combined + "etcd": {3, false}, combined + "consul": {3, false}, allFrontEnds: {3, true},
+	basePlus + "nodeports": {3, true}, basePlus + "ingress": {3, false}, basePlus + "monitoring": {3, false},
+	basePlus + "operators":           {3, false},
+	basePlus + "prometheus-operator": {3, false}, basePlus + "backup": {3, false}, basePlus +
+		"backup-to-bucket": {3, false}, basePlus + "archive": {3, false},
+	basePlus + "tls": {3, false}, basePlus + "tls-only": {3, false}, basePlus + "users": {3, false},
+	basePlus + "etcd": {3, false}, basePlus + "consul": {3, false}, allFrontEnds: {3, true},
 }
 
 // checks are the checks that every rendering must pass. Each returns its findings.
-var checks = map[string]func(*rendered) []string{
-	"nodes": checkNodes, "labels": checkLabels, "selectors": checkSelectors, "services": checkServices, "claims": checkClaims,
-	"containers": checkContainers, "probes": checkProbes, "hardening": checkHardening, "resources": checkResources, "stopping": checkStopping,
-	"images": checkImages, "disruption": checkDisruption, "admission": checkAdmission, "namespaces": checkNamespaces,
-	"tunables": checkTunables, "configuration": checkConfiguration, "settings": checkSettings, "room": checkRoom,
-	"references": checkReferences, "volumes": checkVolumes, "node ports": checkNodePorts, "restricted": checkRestricted,
-	"who speaks": checkConnections,
-	"backup":     checkBackup, "tls": checkTLS, "front ends": checkFrontEnds,
+var checks = map[string]func(*rendering) []string{
+	"nodes": checkNodes, "labels": checkLabels, "selectors": checkSelectors, "services": checkServices,
+	"claims":     checkClaims,
+	"containers": checkContainers, "probes": checkProbes, "hardening": checkHardening, "resources": checkResources,
+	"stopping": checkStopping,
+	"images":   checkImages, "disruption": checkDisruption, "admission": checkAdmission, "namespaces": checkNamespaces,
+	"tunables": checkTunables, "configuration": checkConfiguration, "settings": checkSettings,
+	"disk limits": checkDiskLimits,
+	"references":  checkReferences, "volumes": checkVolumes, "node ports": checkNodePorts,
+	"restricted":  checkRestricted,
+	"connections": checkConnections,
+	"backup":      checkBackup, "tls": checkTLS, "front ends": checkFrontEnds,
 }
 
 func TestEveryRenderingIsSound(t *testing.T) {
@@ -68,10 +73,10 @@ func (f *findings) expect(what string, got, want any) {
 func (s expectedShape) ids() []string {
 	var list []string
 	for _, r := range []struct {
-		role string
-		many int
+		role  string
+		count int
 	}{{"proposer", 3}, {"acceptor", s.acceptors}, {"learner", 2}, {"client", 2}} {
-		for i := 1; i <= r.many; i++ {
+		for i := 1; i <= r.count; i++ {
 			list = append(list, fmt.Sprintf("%s%d", r.role, i))
 		}
 	}
@@ -84,7 +89,7 @@ func roleOfID(id string) string { return strings.TrimRight(id, "0123456789") }
 func hasDisk(id string) bool { return roleOfID(id) == "acceptor" || roleOfID(id) == "learner" }
 
 // nodes returns the Deployments of nodes.
-func nodes(r *rendered) (list []*appsv1.Deployment) {
+func nodes(r *rendering) (list []*appsv1.Deployment) {
 	for _, d := range objectsOf[*appsv1.Deployment](r) {
 		if rolePorts[roleOfID(d.Name)] != 0 {
 			list = append(list, d)
@@ -101,7 +106,7 @@ func container(d *appsv1.Deployment) corev1.Container {
 	return d.Spec.Template.Spec.Containers[0]
 }
 
-func service(r *rendered, name string) *corev1.Service {
+func service(r *rendering, name string) *corev1.Service {
 	for _, s := range objectsOf[*corev1.Service](r) {
 		if s.Name == name {
 			return s
@@ -110,7 +115,7 @@ func service(r *rendered, name string) *corev1.Service {
 	return nil
 }
 
-func configMap(r *rendered, name string) *corev1.ConfigMap {
+func configMap(r *rendering, name string) *corev1.ConfigMap {
 	for _, c := range objectsOf[*corev1.ConfigMap](r) {
 		if c.Name == name {
 			return c

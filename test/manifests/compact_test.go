@@ -16,12 +16,13 @@ import (
 	"k8s.io/apimachinery/pkg/labels"
 )
 
-// compact is the overlay of machines. The checks of single nodes do not apply to it.
+// compact is the kustomize overlay that runs three machines as one StatefulSet. The checks of single nodes do not apply
+// to it.
 const compact = "compact"
 
-func compactStatefulSet(t *testing.T) (*rendered, *appsv1.StatefulSet) {
+func compactStatefulSet(t *testing.T) (*rendering, *appsv1.StatefulSet) {
 	t.Helper()
-	r := rendering(t, compact)
+	r := getRendering(t, compact)
 	sets := objectsOf[*appsv1.StatefulSet](r)
 	if len(sets) != 1 || len(objectsOf[*appsv1.Deployment](r))+len(objectsOf[*corev1.PersistentVolumeClaim](r)) > 0 {
 		t.Fatalf("the overlay has %d StatefulSets, or objects of single nodes", len(sets))
@@ -29,8 +30,8 @@ func compactStatefulSet(t *testing.T) (*rendered, *appsv1.StatefulSet) {
 	return r, sets[0]
 }
 
-// machineIn returns the settings of the machine in a pod.
-func machineIn(t *testing.T, r *rendered, pod, ip string) *storeconfig.Machine {
+// machineSettings returns the settings that the machine in a pod gets from its environment.
+func machineSettings(t *testing.T, r *rendering, pod, ip string) *storeconfig.Machine {
 	t.Helper()
 	set := pflag.NewFlagSet("", pflag.ContinueOnError)
 	m := storeconfig.MachineFlags(set)
@@ -67,7 +68,7 @@ func TestCompactHasAServiceForEveryNodeOfItsMachines(t *testing.T) {
 	}
 	for i := range *set.Spec.Replicas {
 		pod := fmt.Sprintf("%s-%d", set.Name, set.Spec.Ordinals.Start+i)
-		m := machineIn(t, r, pod, "10.1.2.3")
+		m := machineSettings(t, r, pod, "10.1.2.3")
 		if seeds := m.Common.Seeds(); len(seeds.Acceptors) != 3 || !seeds.IsAcceptor(m.Nodes[1].ID) {
 			t.Errorf("%s has the seeds %v", pod, seeds)
 		}
@@ -96,17 +97,17 @@ func TestCompactIsRestrictedAndKeepsAQuorum(t *testing.T) {
 		budgets[0].Spec.MinAvailable.IntVal != 2 {
 		t.Errorf("the budgets are %v", budgets)
 	}
-	j := &policyEvaluator{}
+	evaluator := &policyEvaluator{}
 	for _, p := range objectsOf[*networkingv1.NetworkPolicy](r) {
-		j.policies = append(j.policies, *p)
+		evaluator.policies = append(evaluator.policies, *p)
 	}
 	ports := set.Spec.Template.Spec.Containers[0].Ports
 	pod := func(name string) endpoint {
 		return endpoint{name: name, namespace: namespace, labels: set.Spec.Template.Labels, ports: ports}
 	}
 	for _, p := range ports {
-		fromMachine := j.allows(pod("m-1"), pod("m-2"), p.ContainerPort, p.Protocol)
-		fromUser := j.allows(endpoint{name: "user", namespace: "apps"}, pod("m-2"), p.ContainerPort, p.Protocol)
+		fromMachine := evaluator.allows(pod("m-1"), pod("m-2"), p.ContainerPort, p.Protocol)
+		fromUser := evaluator.allows(endpoint{name: "user", namespace: "apps"}, pod("m-2"), p.ContainerPort, p.Protocol)
 		if !fromMachine || fromUser != (p.Name == "http") {
 			t.Errorf("port %s is open to machines: %t, and to users: %t", p.Name, fromMachine, fromUser)
 		}

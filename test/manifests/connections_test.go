@@ -14,12 +14,14 @@ import (
 	"k8s.io/apimachinery/pkg/labels"
 )
 
-// allowedConnection says that the nodes of one role open connections to the nodes of another. cause lists the methods
+// A rendering is the set of Kubernetes objects that kustomize produces for an overlay, or for base with components.
+
+// allowedConnection says that the nodes of one role open connections to the nodes of another. callers lists the methods
 // that make them do so, as package.Type.method. All of these must exist.
 type allowedConnection struct {
 	from, to  string
 	initiates bool // from sends the first message; otherwise it only answers
-	cause     string
+	callers   string
 }
 
 // nodeConnections is the table of allowed HTTP connections between roles. All others are refused. A node with a message
@@ -78,11 +80,11 @@ type extraAccess struct{ nodeports, prometheus, apiServer, bucket, etcd, consul 
 var extraAccessOf = map[string]extraAccess{
 	"base": {}, "kind": {nodeports: true}, "minikube": {nodeports: true}, "five-acceptors": {nodeports: true},
 	"production":           {prometheus: true, apiServer: true},
-	combined + "nodeports": {nodeports: true}, combined + "monitoring": {prometheus: true}, combined + "ingress": {},
-	combined + "operators":           {apiServer: true},
-	combined + "prometheus-operator": {}, combined + "backup": {}, combined + "backup-to-bucket": {bucket: true},
-	combined + "archive": {bucket: true}, combined + "tls": {}, combined + "tls-only": {}, combined + "users": {},
-	combined + "etcd": {etcd: true}, combined + "consul": {consul: true},
+	basePlus + "nodeports": {nodeports: true}, basePlus + "monitoring": {prometheus: true}, basePlus + "ingress": {},
+	basePlus + "operators":           {apiServer: true},
+	basePlus + "prometheus-operator": {}, basePlus + "backup": {}, basePlus + "backup-to-bucket": {bucket: true},
+	basePlus + "archive": {bucket: true}, basePlus + "tls": {}, basePlus + "tls-only": {}, basePlus + "users": {},
+	basePlus + "etcd": {etcd: true}, basePlus + "consul": {consul: true},
 	allFrontEnds: {nodeports: true, etcd: true, consul: true},
 }
 
@@ -153,17 +155,17 @@ func nonNodeEndpoints() []endpoint {
 }
 
 // networkOf returns an evaluator of a rendering's policies, and all endpoints to test.
-func networkOf(r *rendered) (policyEvaluator, []endpoint) {
-	j := policyEvaluator{namespaces: map[string]labels.Set{}}
+func networkOf(r *rendering) (policyEvaluator, []endpoint) {
+	evaluator := policyEvaluator{namespaces: map[string]labels.Set{}}
 	for _, name := range []string{"default", "monitoring", "kube-system"} {
-		j.namespaces[name] = labels.Set{"kubernetes.io/metadata.name": name}
+		evaluator.namespaces[name] = labels.Set{"kubernetes.io/metadata.name": name}
 	}
 	for _, n := range objectsOf[*corev1.Namespace](r) {
 		// The API server adds this label by itself.
-		j.namespaces[n.Name] = labels.Merge(n.Labels, labels.Set{"kubernetes.io/metadata.name": n.Name})
+		evaluator.namespaces[n.Name] = labels.Merge(n.Labels, labels.Set{"kubernetes.io/metadata.name": n.Name})
 	}
 	for _, p := range objectsOf[*networkingv1.NetworkPolicy](r) {
-		j.policies = append(j.policies, *p)
+		evaluator.policies = append(evaluator.policies, *p)
 	}
 	ends := nonNodeEndpoints()
 	for i, d := range objectsOf[*appsv1.Deployment](r) {
@@ -179,15 +181,15 @@ func networkOf(r *rendered) (policyEvaluator, []endpoint) {
 			endpoint{name: c.Name, namespace: c.Namespace, labels: c.Spec.JobTemplate.Spec.Template.Labels,
 				address: netip.MustParseAddr("10.2.1.1")})
 	}
-	return j, ends
+	return evaluator, ends
 }
 
 // policyMismatches evaluates every connection with at least one endpoint in the namespace. It returns the connections
 // on which the policies and the table disagree, and how many it has evaluated.
-func policyMismatches(r *rendered, o extraAccess) (found []string, judged int) {
-	j, ends := networkOf(r)
-	for i := range j.policies {
-		found = append(found, validationErrors(&j.policies[i])...)
+func policyMismatches(r *rendering, o extraAccess) (found []string, judged int) {
+	evaluator, ends := networkOf(r)
+	for i := range evaluator.policies {
+		found = append(found, validationErrors(&evaluator.policies[i])...)
 	}
 	for _, from := range ends {
 		for _, to := range ends {
@@ -198,7 +200,7 @@ func policyMismatches(r *rendered, o extraAccess) (found []string, judged int) {
 				for _, protocol := range []corev1.Protocol{tcp, udp} {
 					judged++
 					want := tableAllows(o, from, to, port, protocol)
-					if got := j.allows(from, to, port, protocol); got != want {
+					if got := evaluator.allows(from, to, port, protocol); got != want {
 						found = append(found, fmt.Sprintf("from %s to %s %s %d: the policies say %v, the table says %v",
 							from.name, to.name, protocol, port, got, want))
 					}
@@ -232,7 +234,7 @@ func TestConnectionTableCoversEveryRole(t *testing.T) {
 	seen := map[string]bool{}
 	for _, l := range nodeConnections {
 		pair := l.from + " to " + l.to
-		if seen[pair] || rolePorts[l.from] == 0 || rolePorts[l.to] == 0 || strings.TrimSpace(l.cause) == "" {
+		if seen[pair] || rolePorts[l.from] == 0 || rolePorts[l.to] == 0 || strings.TrimSpace(l.callers) == "" {
 			t.Errorf("the entry from %s is a duplicate, has an unknown role, or has no cause", pair)
 		}
 		seen[pair] = true

@@ -21,12 +21,13 @@ import (
 
 // notLogged lists the allowed connections that a short run does not show in the logs, with the reason.
 var notLogged = map[string]string{
-	"client to learner": "reads are plain HTTP, not a stream; that they are answered shows them",
+	"client to learner": "reads use plain HTTP, not a stream; successful reads prove the connection",
 	"client to client":  "the web page's feed asks by plain HTTP, and only while a page is open",
 }
 
-// This test compares the table of allowed connections, nodeConnections, with ten real processes. Every stream that was
-// opened or attempted must be allowed, and every entry marked initiates must have been seen.
+// nodeConnections is the table of connections between roles that the NetworkPolicies allow. This test compares it with
+// ten real processes. Every stream that was opened or attempted must be allowed, and every entry in which a role sends
+// first (initiates) must have been seen.
 func TestConnectionTableMatchesRealNodes(t *testing.T) {
 	if testing.Short() {
 		t.Skip("starts ten processes")
@@ -50,7 +51,7 @@ func TestConnectionTableMatchesRealNodes(t *testing.T) {
 	}
 	for pair := range seen {
 		if from, to, _ := strings.Cut(pair, " to "); !mayOpen(from, to) {
-			t.Errorf("a stream from %s was opened, of which the table knows nothing", pair)
+			t.Errorf("a stream from %s was opened, but the table does not allow it", pair)
 		}
 	}
 }
@@ -72,8 +73,9 @@ func newLoggingCluster(t *testing.T) *local.Cluster {
 	program, err := testutil.Builder{Module: repository}.Build("./cmd/paxosctl", dir)
 	testutil.Must(t, err)
 	offset := ports.Offset(t)
-	o := local.Options{Dir: filepath.Join(dir, "town"), Program: []string{program, "node"}, Attached: true, PortOffset: offset,
-		Args: []string{"--log-level", "debug", "--log-format", "json"}}
+	o := local.Options{Dir: filepath.Join(dir, "cluster"), Program: []string{program, "node"}, Attached: true,
+		PortOffset: offset,
+		Args:       []string{"--log-level", "debug", "--log-format", "json"}}
 	if wal.CheckFileSystem(dir) != nil {
 		o.AcceptorArgs = []string{"--allow-unsafe-filesystem"}
 	}
@@ -108,7 +110,7 @@ func exerciseCluster(ctx context.Context, t *testing.T, c *local.Cluster) {
 	for _, n := range c.Of(paxos.ClientRole) {
 		addresses = append(addresses, n.Address)
 	}
-	use := func(value string) {
+	writeAndRead := func(value string) {
 		t.Helper()
 		for _, address := range addresses {
 			user, err := client.New([]string{address})
@@ -119,12 +121,12 @@ func exerciseCluster(ctx context.Context, t *testing.T, c *local.Cluster) {
 			check(err)
 		}
 	}
-	use("before")
+	writeAndRead("before")
 	check(expireLease(ctx, addresses))
 	check(c.Stop(ctx, leader))
 	next, err := c.WaitLeader(ctx)
 	check(err)
-	use("handed over")
+	writeAndRead("handed over")
 	// A running learner connects as soon as it can, and votes return over its stream. So other nodes connect first only
 	// to a learner that is down.
 	check(c.Kill(c.Of(paxos.LearnerRole)[0].ID))
@@ -136,7 +138,7 @@ func exerciseCluster(ctx context.Context, t *testing.T, c *local.Cluster) {
 	check(c.Start())
 	_, err = c.WaitReady(ctx, nil)
 	check(err)
-	use("after")
+	writeAndRead("after")
 	check(c.Stop(ctx))
 }
 

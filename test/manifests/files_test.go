@@ -66,7 +66,7 @@ func TestEveryFileIsUsed(t *testing.T) {
 	}
 	for name := range standaloneFiles {
 		if _, err := fs.Stat(k8s, name); err != nil || used[name] {
-			t.Errorf("k8s/%s is not there, or used after all", name)
+			t.Errorf("k8s/%s is listed as standalone, but is missing or is used", name)
 		}
 	}
 }
@@ -198,7 +198,8 @@ func TestTheDockerfile(t *testing.T) {
 		t.Error(finding)
 	}
 	for what, bad := range map[string]string{
-		"a mount":          strings.Replace(string(text), "RUN go mod", "RUN --mount=type=cache,target=/root go mod", 1),
+		"a mount": strings.Replace(string(text), "RUN go mod", "RUN --mount=type=cache,target=/root go mod",
+			1),
 		"a syntax line":    "# syntax=docker/dockerfile:1\n" + string(text),
 		"another base":     strings.Replace(string(text), "FROM scratch", "FROM alpine", 1),
 		"another compiler": strings.Replace(string(text), "golang:1.26", "golang:latest", 1),
@@ -234,9 +235,10 @@ func checkDockerfile(text string) []string {
 		case words[0] == "USER":
 			users = append(users, words[1])
 		case strings.Contains(line, "<<"), slices.ContainsFunc(words, func(w string) bool {
-			return strings.HasPrefix(w, "--mount") || strings.HasPrefix(w, "--link") || strings.HasPrefix(w, "--chmod") || strings.HasPrefix(w, "--network")
+			return strings.HasPrefix(w, "--mount") || strings.HasPrefix(w, "--link") ||
+				strings.HasPrefix(w, "--chmod") || strings.HasPrefix(w, "--network")
 		}):
-			f.addf("only BuildKit knows: %s", strings.TrimSpace(line))
+			f.addf("this line needs BuildKit: %s", strings.TrimSpace(line))
 		}
 	}
 	f.expect("the stages", from, []string{"golang:1.26", "scratch"})
@@ -246,7 +248,7 @@ func checkDockerfile(text string) []string {
 	for _, want := range []string{"CGO_ENABLED=0", "-trimpath", "stampedVersion", "stampedCommit",
 		"ca-certificates.crt /etc/ssl/certs/"} {
 		if !strings.Contains(joined, want) {
-			f.addf("it does not say %s", want)
+			f.addf("the Dockerfile lacks %s", want)
 		}
 	}
 	return f

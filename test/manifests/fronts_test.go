@@ -14,14 +14,17 @@ import (
 	"paxos/internal/node/config"
 )
 
+// A rendering is the set of Kubernetes objects that kustomize produces for an overlay, or for base with components.
+// Each check of a rendering returns its findings: one message for each problem.
+
 // frontEndPorts are the ports of the front ends. The key names the component, the Service and the port.
 var frontEndPorts = map[string]int32{"etcd": 2379, "consul": 8500}
 
 // allFrontEnds names a rendering with both front ends, listed between other components that patch the same objects.
-const allFrontEnds = combined + "nodeports + etcd + consul + tls-only"
+const allFrontEnds = basePlus + "nodeports + etcd + consul + tls-only"
 
 // frontEndsOf lists the front ends that a node is meant to have.
-func frontEndsOf(r *rendered, id string) (list []string) {
+func frontEndsOf(r *rendering, id string) (list []string) {
 	if roleOfID(id) == "client" && extraAccessOf[r.name].etcd {
 		list = append(list, "etcd")
 	}
@@ -32,13 +35,13 @@ func frontEndsOf(r *rendered, id string) (list []string) {
 }
 
 // checkFrontEnds checks that a front end listens and has a Service only where it is enabled.
-func checkFrontEnds(r *rendered) []string {
+func checkFrontEnds(r *rendering) []string {
 	var f findings
 	for api, number := range frontEndPorts {
 		s := service(r, api)
 		f.expect("that there is a Service "+api, s != nil, slices.Contains(frontEndsOf(r, "client1"), api))
 		if s != nil {
-			f.expect("Service "+api+": ports", portsOf(s), []string{port(api, number, tcp)})
+			f.expect("Service "+api+": ports", portsOf(s), []string{portText(api, number, tcp)})
 			f.expect("Service "+api+": publishNotReadyAddresses", s.Spec.PublishNotReadyAddresses, false)
 		}
 		for _, d := range nodes(r) {
@@ -55,13 +58,13 @@ func checkFrontEnds(r *rendered) []string {
 	}
 	f.expect("PAXOS_ETCD_ADVERTISE", configMap(r, configName).Data["PAXOS_ETCD_ADVERTISE"], url)
 	for _, d := range nodes(r) {
-		f = append(f, checkTemporary(d, slices.Contains(frontEndsOf(r, d.Name), "etcd"))...)
+		f = append(f, checkTempDir(d, slices.Contains(frontEndsOf(r, d.Name), "etcd"))...)
 	}
 	return f
 }
 
-// checkTemporary checks that only etcd's snapshots get a temporary directory on a disk.
-func checkTemporary(d *appsv1.Deployment, wanted bool) (f findings) {
+// checkTempDir checks that only etcd's snapshots get a temporary directory on a disk.
+func checkTempDir(d *appsv1.Deployment, wanted bool) (f findings) {
 	var paths []string
 	for _, v := range d.Spec.Template.Spec.Volumes {
 		if v.EmptyDir != nil && (v.EmptyDir.Medium != corev1.StorageMediumDefault || v.EmptyDir.SizeLimit != nil) {
@@ -79,39 +82,44 @@ func checkTemporary(d *appsv1.Deployment, wanted bool) (f findings) {
 	return f
 }
 
-// frontEndDefects returns defects to plant in allFrontEnds, for TestChecksFindPlantedDefects.
+// frontEndDefects returns mistakes to plant in allFrontEnds, for TestChecksFindPlantedDefects. Each has the check that
+// must find it, a text that the finding must contain, and the change.
 func frontEndDefects() map[string]defect {
 	const check = "front ends"
 	return map[string]defect{
-		"no Service etcd":  {check, "Service etcd", without[*corev1.Service]("etcd")},
-		"http to TLS only": {check, "ADVERTISE", editConfig("PAXOS_ETCD_ADVERTISE", "http://etcd.paxos.svc:2379")},
-		"Consul at pods that end": {check, "publishNotReady", editService("consul", func(s *corev1.Service) {
-			s.Spec.PublishNotReadyAddresses = true
-		})},
-		"etcd for its pod only": {check, "ETCD_LISTEN",
+		"no Service etcd": {check, "Service etcd", removeObject[*corev1.Service]("etcd")},
+		"an http URL although TLS is required": {check, "ADVERTISE",
+			editConfig("PAXOS_ETCD_ADVERTISE", "http://etcd.paxos.svc:2379")},
+		"the Service consul includes unready pods": {check, "publishNotReady",
+			editService("consul", func(s *corev1.Service) {
+				s.Spec.PublishNotReadyAddresses = true
+			})},
+		"etcd listens on loopback": {check, "ETCD_LISTEN",
 			editPod("client2", func(_ *corev1.PodSpec, c *corev1.Container) {
 				setEnv(c, "PAXOS_ETCD_LISTEN", "127.0.0.1:2379")
 			})},
-		"no room for a snapshot": {check, "temporary", editPod("client1", func(p *corev1.PodSpec, _ *corev1.Container) {
+		"no temporary volume": {check, "temporary", editPod("client1", func(p *corev1.PodSpec, _ *corev1.Container) {
 			p.Volumes = p.Volumes[:len(p.Volumes)-1]
 		})},
-		"a snapshot in memory": {check, "memory", editPod("client1", func(p *corev1.PodSpec, _ *corev1.Container) {
-			p.Volumes[len(p.Volumes)-1].EmptyDir.Medium = corev1.StorageMediumMemory
-		})},
+		"a temporary volume in memory": {check, "memory",
+			editPod("client1", func(p *corev1.PodSpec, _ *corev1.Container) {
+				p.Volumes[len(p.Volumes)-1].EmptyDir.Medium = corev1.StorageMediumMemory
+			})},
 	}
 }
 
-// The test narrows the policy "client" as that policy's comment suggests.
+// The test narrows the NetworkPolicy "client" to one address, as that policy's comment suggests. The ports for etcd and
+// Consul must then be closed to all others too.
 func TestNarrowingRESTAccessNarrowsTheFrontEnds(t *testing.T) {
 	for api, number := range frontEndPorts {
-		r := rendering(t, combined+api).clone()
+		r := getRendering(t, basePlus+api).clone()
 		editPolicy("client", func(s *networkingv1.NetworkPolicySpec) {
 			s.Ingress[0].From = []networkingv1.NetworkPolicyPeer{{IPBlock: &networkingv1.IPBlock{CIDR: "10.1.0.1/32"}}}
 		})(r)
-		j, ends := networkOf(r)
+		evaluator, ends := networkOf(r)
 		to := ends[slices.IndexFunc(ends, func(e endpoint) bool { return e.name == "client1" })]
 		for _, from := range nonNodeEndpoints() {
-			if got := j.allows(from, to, number, tcp); got != (from.name == "user") {
+			if got := evaluator.allows(from, to, number, tcp); got != (from.name == "user") {
 				t.Errorf("from %s to %s: the policies say %t", from.name, api, got)
 			}
 		}
@@ -128,13 +136,13 @@ func TestApplyAddsAndRemovesFrontEnds(t *testing.T) {
 		return text
 	}
 	client := func(name string) *appsv1.Deployment {
-		all := nodes(rendering(t, name))
+		all := nodes(getRendering(t, name))
 		return all[slices.IndexFunc(all, func(d *appsv1.Deployment) bool { return d.Name == "client1" })]
 	}
 	schema, err := strategicpatch.NewPatchMetaFromStruct(appsv1.Deployment{})
 	must(nil, err)
 	for _, transition := range [][2]string{{"base", allFrontEnds}, {allFrontEnds, "base"},
-		{allFrontEnds, combined + "consul"}} {
+		{allFrontEnds, basePlus + "consul"}} {
 		was, want := must(json.Marshal(client(transition[0]))), client(transition[1])
 		patch := must(strategicpatch.CreateThreeWayMergePatch(was, must(json.Marshal(want)), was, schema, true))
 		var got appsv1.Deployment

@@ -15,6 +15,9 @@ import (
 	"paxos/paxos"
 )
 
+// A rendering is the set of Kubernetes objects that kustomize produces for an overlay, or for base with components.
+// Each check of a rendering returns its findings: one message for each problem.
+
 // internalPaths lists a client service's paths that are not for users, apart from messagePaths. They are for nodes,
 // Prometheus, the kubelet and operators, none of which use the Ingress.
 var internalPaths = []string{"/gossip", "/gossip/nodes", "/view-logs", "/metrics", "/livez", "/readyz",
@@ -65,21 +68,22 @@ func matchingPath(list paths, request string) string {
 		switch {
 		case p.PathType == nil:
 		case *p.PathType == networkingv1.PathTypeExact && p.Path == request,
-			*p.PathType == networkingv1.PathTypePrefix && strings.HasPrefix(strings.TrimSuffix(request, "/")+"/", strings.TrimSuffix(p.Path, "/")+"/"):
+			*p.PathType == networkingv1.PathTypePrefix &&
+				strings.HasPrefix(strings.TrimSuffix(request, "/")+"/", strings.TrimSuffix(p.Path, "/")+"/"):
 			return p.Path
 		}
 	}
 	return ""
 }
 
-var parameter = regexp.MustCompile(`\{[a-z]+\}`)
+var pathParameter = regexp.MustCompile(`\{[a-z]+\}`)
 
 // checkIngress checks that every path for users leads to the client services, and that no other path is routed.
-func checkIngress(r *rendered, all []string) []string {
+func checkIngress(r *rendering, all []string) []string {
 	var f findings
 	for _, in := range objectsOf[*networkingv1.Ingress](r) {
 		if len(in.Annotations) > 0 || in.Spec.IngressClassName != nil {
-			f.addf("%s is for one controller only", in.Name)
+			f.addf("%s works with one controller only", in.Name)
 		}
 		if in.Spec.DefaultBackend != nil || len(in.Spec.Rules) != 1 || in.Spec.Rules[0].HTTP == nil {
 			f.addf("%s has a default backend, or other than one rule", in.Name)
@@ -96,7 +100,7 @@ func checkIngress(r *rendered, all []string) []string {
 			if slices.Contains(internalPaths, p) || slices.Contains(messagePaths(), p) || strings.HasPrefix(p, "/ui/") {
 				continue
 			}
-			to := matchingPath(list, parameter.ReplaceAllString(p, "x"))
+			to := matchingPath(list, pathParameter.ReplaceAllString(p, "x"))
 			if used[to] = true; to == "" {
 				f.addf("%s is a user's, and is not routed", p)
 			}
@@ -121,10 +125,10 @@ func TestIngressRoutesOnlyUserPaths(t *testing.T) {
 	all := clientPaths(t)
 	for _, p := range append(internalPaths, "/notify", "/proposed", "/refused", "/surveyed") {
 		if !slices.Contains(all, p) {
-			t.Errorf("a client service has no %s, or it is not seen", p)
+			t.Errorf("the API description of a client service lacks %s", p)
 		}
 	}
-	r := rendering(t, combined+"ingress")
+	r := getRendering(t, basePlus+"ingress")
 	if n := len(objectsOf[*networkingv1.Ingress](r)); n != 1 {
 		t.Fatalf("there are %d Ingresses, want 1", n)
 	}
@@ -136,6 +140,7 @@ func TestIngressRoutesOnlyUserPaths(t *testing.T) {
 			return append(list, networkingv1.HTTPIngressPath{Path: path, PathType: &kind, Backend: list[0].Backend})
 		}
 	}
+	// Each defect changes the Ingress's paths. Its key is a text that checkIngress must then report.
 	defects := map[string]func(paths) paths{
 		"/notify is no user's, and goes to /": add("/", networkingv1.PathTypePrefix),
 		"/notify is no user's":                add("/notify", networkingv1.PathTypeExact),
@@ -150,16 +155,16 @@ func TestIngressRoutesOnlyUserPaths(t *testing.T) {
 	for i, p := range objectsOf[*networkingv1.Ingress](r)[0].Spec.Rules[0].HTTP.Paths {
 		defects[p.Path] = func(l paths) paths { return slices.Delete(l, i, i+1) }
 	}
-	tuned := r.clone()
-	objectsOf[*networkingv1.Ingress](tuned)[0].Annotations = map[string]string{
+	annotated := r.clone()
+	objectsOf[*networkingv1.Ingress](annotated)[0].Annotations = map[string]string{
 		"nginx.ingress.kubernetes.io/proxy-buffering": "off"}
-	if found := strings.Join(checkIngress(tuned, all), "\n"); !strings.Contains(found, "one controller") {
+	if found := strings.Join(checkIngress(annotated, all), "\n"); !strings.Contains(found, "one controller") {
 		t.Errorf("an annotation of one controller is accepted: %q", found)
 	}
-	for wantText, damage := range defects {
+	for wantText, mutate := range defects {
 		broken := r.clone()
 		http := objectsOf[*networkingv1.Ingress](broken)[0].Spec.Rules[0].HTTP
-		http.Paths = damage(http.Paths)
+		http.Paths = mutate(http.Paths)
 		if found := strings.Join(checkIngress(broken, all), "\n"); !strings.Contains(found, wantText) {
 			t.Errorf("no finding contains %q: %q", wantText, found)
 		}

@@ -27,7 +27,8 @@ metadata:
 spec:
 `
 
-// The test compares the operator's rules with their source, rules.yaml, and checks that the component includes them.
+// The PrometheusRule for the Prometheus operator is generated from rules.yaml. The test checks that it is up to date,
+// and that the component includes it.
 func TestThePrometheusRule(t *testing.T) {
 	_, groups, found := strings.Cut(string(readMonitoringFile(t, "rules.yaml")), "\ngroups:\n")
 	if !found {
@@ -51,7 +52,7 @@ func TestThePrometheusRule(t *testing.T) {
 	if string(have) != want.String() {
 		t.Errorf("%s is not what rules.yaml says; -rewrite writes it anew", path)
 	}
-	list := objectsOf[*monitoringv1.PrometheusRule](rendering(t, combined+"prometheus-operator"))
+	list := objectsOf[*monitoringv1.PrometheusRule](getRendering(t, basePlus+"prometheus-operator"))
 	if len(list) != 1 || len(list[0].Spec.Groups) != 1 || len(list[0].Spec.Groups[0].Rules) < 5 {
 		t.Errorf("the component has no PrometheusRule with the group of rules: %v", list)
 	}
@@ -59,7 +60,7 @@ func TestThePrometheusRule(t *testing.T) {
 
 // The PodMonitor must select the nodes.
 func TestThePodMonitor(t *testing.T) {
-	r := rendering(t, combined+"prometheus-operator")
+	r := getRendering(t, basePlus+"prometheus-operator")
 	list := objectsOf[*monitoringv1.PodMonitor](r)
 	if len(list) != 1 || len(list[0].Spec.PodMetricsEndpoints) == 0 {
 		t.Fatalf("the component has %d PodMonitors, or one without endpoints", len(list))
@@ -67,11 +68,12 @@ func TestThePodMonitor(t *testing.T) {
 	for _, d := range nodes(r) {
 		for key, value := range list[0].Spec.Selector.MatchLabels {
 			if d.Spec.Template.Labels[key] != value {
-				t.Errorf("it does not select %s", d.Name)
+				t.Errorf("the PodMonitor does not select %s", d.Name)
 			}
 		}
 		for _, e := range list[0].Spec.PodMetricsEndpoints {
-			named := slices.ContainsFunc(container(d).Ports, func(p corev1.ContainerPort) bool { return e.Port != nil && p.Name == *e.Port })
+			named := slices.ContainsFunc(container(d).Ports,
+				func(p corev1.ContainerPort) bool { return e.Port != nil && p.Name == *e.Port })
 			if !named {
 				t.Errorf("%s lacks the port that the PodMonitor names", d.Name)
 			}

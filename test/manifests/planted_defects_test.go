@@ -20,12 +20,12 @@ func nodeDefects() map[string]defect {
 			p.Volumes[1].Secret.SecretName = "paxos-tls-client2"
 		})},
 		"two replicas": {"nodes", "acceptor1", editNode("acceptor1", func(d *appsv1.Deployment) {
-			d.Spec.Replicas = pointer[int32](2)
+			d.Spec.Replicas = ptrTo[int32](2)
 		})},
 		"a rolling update": {"nodes", "acceptor1", editNode("acceptor1", func(d *appsv1.Deployment) {
 			d.Spec.Strategy.Type = appsv1.RollingUpdateDeploymentStrategyType
 		})},
-		"a node is missing": {"nodes", "list of nodes", without[*appsv1.Deployment]("learner2")},
+		"a node is missing": {"nodes", "list of nodes", removeObject[*appsv1.Deployment]("learner2")},
 		"a label is missing": {"labels", "client1", editNode("client1", func(d *appsv1.Deployment) {
 			delete(d.Spec.Template.Labels, "role")
 		})},
@@ -40,11 +40,11 @@ func nodeDefects() map[string]defect {
 		"gossip has no UDP": {"services", "paxos-gossip", editService("paxos-gossip", func(s *corev1.Service) {
 			s.Spec.Ports = s.Spec.Ports[:1]
 		})},
-		"HTTP to a mesh": {"services", "learner2", editService("learner2", func(s *corev1.Service) {
-			s.Spec.Ports[0].AppProtocol = pointer("http")
+		"a port is declared as HTTP": {"services", "learner2", editService("learner2", func(s *corev1.Service) {
+			s.Spec.Ports[0].AppProtocol = ptrTo("http")
 		})},
-		"a node has no Service": {"services", "acceptor3", without[*corev1.Service]("acceptor3")},
-		"a disk is missing":     {"claims", "list of claims", without[*corev1.PersistentVolumeClaim]("learner1")},
+		"a node has no Service": {"services", "acceptor3", removeObject[*corev1.Service]("acceptor3")},
+		"a disk is missing":     {"claims", "list of claims", removeObject[*corev1.PersistentVolumeClaim]("learner1")},
 		"another's disk": {"claims", "acceptor1", editPod("acceptor1", func(p *corev1.PodSpec, _ *corev1.Container) {
 			for i := range p.Volumes {
 				if c := p.Volumes[i].PersistentVolumeClaim; c != nil {
@@ -61,16 +61,16 @@ func containerDefects() map[string]defect {
 		"another port": {"containers", "proposer1", editPod("proposer1", func(_ *corev1.PodSpec, c *corev1.Container) {
 			c.Ports[0].ContainerPort = 3001
 		})},
-		"listens for itself only": {"containers", "PAXOS_LISTEN", editPod("proposer1",
+		"listens on loopback": {"containers", "PAXOS_LISTEN", editPod("proposer1",
 			func(_ *corev1.PodSpec, c *corev1.Container) { setEnv(c, "PAXOS_LISTEN", "127.0.0.1:3000") })},
-		"a variable before its own": {"containers", "POD_IP",
+		"a variable is used before its definition": {"containers", "POD_IP",
 			editPod("proposer1", func(_ *corev1.PodSpec, c *corev1.Container) { c.Env = append(c.Env[1:], c.Env[0]) })},
 		"liveness asks for readiness": {"probes", "/readyz", editPod("acceptor1",
 			func(_ *corev1.PodSpec, c *corev1.Container) { c.LivenessProbe.HTTPGet.Path = "/readyz" })},
 		"no startup probe": {"probes", "startup", editPod("acceptor1", func(_ *corev1.PodSpec, c *corev1.Container) {
 			c.StartupProbe = nil
 		})},
-		"an impatient liveness probe": {"probes", "gives up", editPod("acceptor1",
+		"liveness fails too soon": {"probes", "gives up", editPod("acceptor1",
 			func(_ *corev1.PodSpec, c *corev1.Container) { c.LivenessProbe.FailureThreshold = 1 })},
 	}
 }
@@ -78,22 +78,23 @@ func containerDefects() map[string]defect {
 // securityAndResourceDefects returns defects in a pod's security context, resources, grace period and image.
 func securityAndResourceDefects() map[string]defect {
 	return map[string]defect{
-		"a token": {"hardening", "automount", editPod("client1", func(p *corev1.PodSpec, _ *corev1.Container) {
-			p.AutomountServiceAccountToken = nil
-		})},
+		"a service account token": {"hardening", "automount",
+			editPod("client1", func(p *corev1.PodSpec, _ *corev1.Container) {
+				p.AutomountServiceAccountToken = nil
+			})},
 		"variables of Services": {"hardening", "enableServiceLinks",
 			editPod("client1", func(p *corev1.PodSpec, _ *corev1.Container) { p.EnableServiceLinks = nil })},
-		"a root that can be written": {"hardening", "read-only", editPod("client1",
+		"a writable root file system": {"hardening", "read-only", editPod("client1",
 			func(_ *corev1.PodSpec, c *corev1.Container) { c.SecurityContext.ReadOnlyRootFilesystem = nil })},
 		"another user": {"hardening", "65532", editPod("client1", func(p *corev1.PodSpec, _ *corev1.Container) {
-			p.SecurityContext.RunAsUser = pointer[int64](1000)
+			p.SecurityContext.RunAsUser = ptrTo[int64](1000)
 		})},
 		"no seccomp profile": {"restricted", "seccomp", editPod("client1",
 			func(p *corev1.PodSpec, _ *corev1.Container) { p.SecurityContext.SeccompProfile = nil })},
 		"a capability": {"restricted", "capabilities", editPod("client1", func(_ *corev1.PodSpec, c *corev1.Container) {
 			c.SecurityContext.Capabilities.Drop = nil
 		})},
-		"an acceptor that is held back": {"resources", "processor",
+		"a processor limit on an acceptor": {"resources", "processor",
 			editPod("acceptor1", func(_ *corev1.PodSpec, c *corev1.Container) {
 				c.Resources.Limits[corev1.ResourceCPU] = *c.Resources.Requests.Cpu()
 			})},
@@ -105,7 +106,7 @@ func securityAndResourceDefects() map[string]defect {
 			c.Resources.Requests = nil
 		})},
 		"killed while it hands over": {"stopping", "proposer2", editPod("proposer2",
-			func(p *corev1.PodSpec, _ *corev1.Container) { p.TerminationGracePeriodSeconds = pointer[int64](4) })},
+			func(p *corev1.PodSpec, _ *corev1.Container) { p.TerminationGracePeriodSeconds = ptrTo[int64](4) })},
 		"another version": {"images", "client2", editPod("client2", func(_ *corev1.PodSpec, c *corev1.Container) {
 			c.Image = "paxos:older"
 		})},
@@ -117,49 +118,49 @@ func securityAndResourceDefects() map[string]defect {
 
 // nonPodDefects returns defects in disruption budgets, the admission policy, the namespace and the settings.
 func nonPodDefects() map[string]defect {
-	budget := func(n int) func(*rendered) {
-		return func(r *rendered) {
+	budget := func(n int) func(*rendering) {
+		return func(r *rendering) {
 			for _, b := range objectsOf[*policyv1.PodDisruptionBudget](r) {
 				if b.Name == "acceptors" {
-					b.Spec.MinAvailable = pointer(intstr.FromInt(n))
+					b.Spec.MinAvailable = ptrTo(intstr.FromInt(n))
 				}
 			}
 		}
 	}
 	return map[string]defect{
-		"an eviction takes the quorum": {"disruption", "acceptors", budget(1)},
-		"no machine can be drained":    {"disruption", "must stay", budget(3)},
-		"scale is not asked about": {"admission", "scale", func(r *rendered) {
+		"an eviction breaks the quorum": {"disruption", "acceptors", budget(1)},
+		"no machine can be drained":     {"disruption", "must stay", budget(3)},
+		"the policy ignores scale": {"admission", "scale", func(r *rendering) {
 			p := objectsOf[*admissionv1.ValidatingAdmissionPolicy](r)[0]
 			p.Spec.MatchConstraints.ResourceRules[0].Resources = []string{"deployments"}
 		}},
-		"a second pod is only warned of": {"admission", "binding", func(r *rendered) {
+		"a second pod only causes a warning": {"admission", "binding", func(r *rendering) {
 			b := objectsOf[*admissionv1.ValidatingAdmissionPolicyBinding](r)[0]
 			b.Spec.ValidationActions = []admissionv1.ValidationAction{admissionv1.Warn}
 		}},
 		"no admission policy": {"admission", "paxos-one-pod",
-			without[*admissionv1.ValidatingAdmissionPolicy]("paxos-one-pod-per-node")},
-		"no profile is enforced": {"namespaces", "enforces", func(r *rendered) {
+			removeObject[*admissionv1.ValidatingAdmissionPolicy]("paxos-one-pod-per-node")},
+		"no profile is enforced": {"namespaces", "enforces", func(r *rendering) {
 			delete(objectsOf[*corev1.Namespace](r)[0].Labels, "pod-security.kubernetes.io/enforce")
 		}},
-		"an object elsewhere": {"namespaces", "default", editService("client", func(s *corev1.Service) {
+		"an object in another namespace": {"namespaces", "default", editService("client", func(s *corev1.Service) {
 			s.Namespace = "default"
 		})},
-		"a tunable is missing":        {"tunables", "PAXOS_WINDOW", editConfig("PAXOS_WINDOW", "")},
-		"a tunable that there is not": {"tunables", "PAXOS_WINDOWS", editConfig("PAXOS_WINDOWS", "4")},
-		"a value that is not read":    {"tunables", "PAXOS_TICK", editConfig("PAXOS_TICK", "10")},
-		"another value, unexplained":  {"tunables", "PAXOS_WINDOW", editConfig("PAXOS_WINDOW", "8")},
-		"a node's own value for all":  {"tunables", "PAXOS_ID", editConfig("PAXOS_ID", "acceptor1")},
-		"an acceptor that is not there": {"configuration", "acceptor4",
+		"a tunable is missing":       {"tunables", "PAXOS_WINDOW", editConfig("PAXOS_WINDOW", "")},
+		"an unknown tunable":         {"tunables", "PAXOS_WINDOWS", editConfig("PAXOS_WINDOWS", "4")},
+		"an invalid value":           {"tunables", "PAXOS_TICK", editConfig("PAXOS_TICK", "10")},
+		"another value, unexplained": {"tunables", "PAXOS_WINDOW", editConfig("PAXOS_WINDOW", "8")},
+		"a per-node setting for all": {"tunables", "PAXOS_ID", editConfig("PAXOS_ID", "acceptor1")},
+		"an acceptor that is not deployed": {"configuration", "acceptor4",
 			editConfig("PAXOS_ACCEPTORS", "acceptor1,acceptor2,acceptor3,acceptor4")},
-		"a learner too few":            {"configuration", "LEARNERS", editConfig("PAXOS_LEARNERS", "learner1")},
-		"joins a Service that is none": {"configuration", "JOIN", editConfig("PAXOS_JOIN", "gossip:7946")},
-		"settings that contradict":     {"settings", "would not start", editConfig("PAXOS_HEARTBEAT", "200ms")},
+		"a learner too few":        {"configuration", "LEARNERS", editConfig("PAXOS_LEARNERS", "learner1")},
+		"joins a missing Service":  {"configuration", "JOIN", editConfig("PAXOS_JOIN", "gossip:7946")},
+		"settings that contradict": {"settings", "would not start", editConfig("PAXOS_HEARTBEAT", "200ms")},
 		"a variable misspelt": {"settings", "PAXOS_GOSSIPLISTEN",
 			editPod("client1", func(_ *corev1.PodSpec, c *corev1.Container) {
 				c.Env = append(c.Env, corev1.EnvVar{Name: "PAXOS_GOSSIPLISTEN", Value: "x"})
 			})},
-		"a journal beyond the memory": {"room", "memory", editConfig("PAXOS_DISK_LIMIT_BYTES", "1073741824")},
+		"a journal larger than memory": {"disk limits", "memory", editConfig("PAXOS_DISK_LIMIT_BYTES", "1073741824")},
 	}
 }
 
@@ -174,7 +175,7 @@ func mountAndPortDefects() map[string]defect {
 		})},
 		"a volume that is not mounted": {"volumes", "nowhere",
 			editPod("acceptor1", func(_ *corev1.PodSpec, c *corev1.Container) { c.VolumeMounts = c.VolumeMounts[1:] })},
-		"data beside the disk": {"volumes", "PAXOS_DATA",
+		"data outside the volume": {"volumes", "PAXOS_DATA",
 			editPod("acceptor1", func(_ *corev1.PodSpec, c *corev1.Container) { setEnv(c, "PAXOS_DATA", "/paxos") })},
 		"a node port twice": {"node ports", "30401", editService("acceptor2", func(s *corev1.Service) {
 			s.Spec.Ports[0].NodePort = 30401
@@ -189,28 +190,28 @@ func mountAndPortDefects() map[string]defect {
 func policyDefects() map[string]defect {
 	everybody := func(s *networkingv1.NetworkPolicySpec) { s.Ingress[0].From = nil }
 	return map[string]defect{
-		"nothing is denied": {"who speaks", "from", without[*networkingv1.NetworkPolicy]("default-deny")},
-		"gossip without UDP": {"who speaks", "UDP 7946", editPolicy("gossip", func(s *networkingv1.NetworkPolicySpec) {
+		"nothing is denied": {"connections", "from", removeObject[*networkingv1.NetworkPolicy]("default-deny")},
+		"gossip without UDP": {"connections", "UDP 7946", editPolicy("gossip", func(s *networkingv1.NetworkPolicySpec) {
 			s.Ingress[0].Ports = s.Ingress[0].Ports[:1]
 		})},
-		"gossip for everybody": {"who speaks", "7946", editPolicy("gossip", everybody)},
-		"no DNS":               {"who speaks", "coredns", without[*networkingv1.NetworkPolicy]("dns")},
-		"DNS of any pod of the system's": {"who speaks", "kube-proxy",
+		"gossip for everybody": {"connections", "7946", editPolicy("gossip", everybody)},
+		"no DNS":               {"connections", "coredns", removeObject[*networkingv1.NetworkPolicy]("dns")},
+		"DNS at any pod in kube-system": {"connections", "kube-proxy",
 			editPolicy("dns", func(s *networkingv1.NetworkPolicySpec) { s.Egress[0].To[0].PodSelector = nil })},
-		"DNS anywhere": {"who speaks", "impostor", editPolicy("dns", func(s *networkingv1.NetworkPolicySpec) {
+		"DNS anywhere": {"connections", "impostor", editPolicy("dns", func(s *networkingv1.NetworkPolicySpec) {
 			s.Egress[0].To[0].NamespaceSelector = &metav1.LabelSelector{}
 		})},
-		"votes do not reach learners": {"who speaks", "from acceptor1 to learner1",
+		"votes do not reach learners": {"connections", "from acceptor1 to learner1",
 			editPolicy("acceptor", func(s *networkingv1.NetworkPolicySpec) {
 				s.Egress[0].To[0].PodSelector.MatchExpressions[0].Values = []string{"proposer", "acceptor"}
 			})},
-		"a number of another role": {"who speaks", "TCP 5000",
+		"the port of another role": {"connections", "TCP 5000",
 			editPolicy("learner", func(s *networkingv1.NetworkPolicySpec) {
-				s.Ingress[0].Ports[0].Port = pointer(intstr.FromInt32(4000))
+				s.Ingress[0].Ports[0].Port = ptrTo(intstr.FromInt32(4000))
 			})},
-		"clients speak to anybody": {"who speaks", "from client1 to user",
+		"client services may connect anywhere": {"connections", "from client1 to user",
 			editPolicy("client", func(s *networkingv1.NetworkPolicySpec) { s.Egress[0].To = nil })},
-		"a policy that no server takes": {"who speaks", "nobody",
+		"an invalid policy": {"connections", "nobody",
 			editPolicy("gossip", func(s *networkingv1.NetworkPolicySpec) {
 				s.Ingress[0].From = append(s.Ingress[0].From, networkingv1.NetworkPolicyPeer{})
 			})},

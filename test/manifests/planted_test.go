@@ -11,32 +11,35 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 )
 
+// A rendering is the set of Kubernetes objects that kustomize produces for an overlay, or for base with components.
+// Each check of a rendering returns its findings: one message for each problem.
+
 // defect is a deliberate mistake: a change to a rendering, the check that must find it, and a text that the finding
 // must contain.
 type defect struct {
 	check, wantText string
-	damage          func(*rendered)
+	mutate          func(*rendering)
 }
 
 // editPod returns a change to a node's pod. The other edit functions do the same for other objects.
-func editPod(id string, damage func(*corev1.PodSpec, *corev1.Container)) func(*rendered) {
+func editPod(id string, mutate func(*corev1.PodSpec, *corev1.Container)) func(*rendering) {
 	return editNode(id, func(d *appsv1.Deployment) {
-		damage(&d.Spec.Template.Spec, &d.Spec.Template.Spec.Containers[0])
+		mutate(&d.Spec.Template.Spec, &d.Spec.Template.Spec.Containers[0])
 	})
 }
 
-func editNode(id string, damage func(*appsv1.Deployment)) func(*rendered) {
-	return func(r *rendered) {
+func editNode(id string, mutate func(*appsv1.Deployment)) func(*rendering) {
+	return func(r *rendering) {
 		for _, d := range nodes(r) {
 			if d.Name == id {
-				damage(d)
+				mutate(d)
 			}
 		}
 	}
 }
 
-func editConfig(key, value string) func(*rendered) {
-	return func(r *rendered) {
+func editConfig(key, value string) func(*rendering) {
+	return func(r *rendering) {
 		data := configMap(r, configName).Data
 		if data[key] = value; value == "" {
 			delete(data, key)
@@ -44,24 +47,24 @@ func editConfig(key, value string) func(*rendered) {
 	}
 }
 
-func editService(name string, damage func(*corev1.Service)) func(*rendered) {
-	return func(r *rendered) { damage(service(r, name)) }
+func editService(name string, mutate func(*corev1.Service)) func(*rendering) {
+	return func(r *rendering) { mutate(service(r, name)) }
 }
 
 // editPolicy returns a change to the NetworkPolicy with this name.
-func editPolicy(name string, damage func(*networkingv1.NetworkPolicySpec)) func(*rendered) {
-	return func(r *rendered) {
+func editPolicy(name string, mutate func(*networkingv1.NetworkPolicySpec)) func(*rendering) {
+	return func(r *rendering) {
 		for _, p := range objectsOf[*networkingv1.NetworkPolicy](r) {
 			if p.Name == name {
-				damage(&p.Spec)
+				mutate(&p.Spec)
 			}
 		}
 	}
 }
 
-// without returns a change that removes the first object of that name and type.
-func without[T metav1.Object](name string) func(*rendered) {
-	return func(r *rendered) {
+// removeObject returns a change that removes the first object of that name and type.
+func removeObject[T metav1.Object](name string) func(*rendering) {
+	return func(r *rendering) {
 		for i, o := range r.objects {
 			if m, ok := o.(T); ok && m.GetName() == name {
 				r.objects = append(r.objects[:i:i], r.objects[i+1:]...)
@@ -79,7 +82,7 @@ func setEnv(c *corev1.Container, name, value string) {
 	}
 }
 
-func pointer[T any](v T) *T { return &v }
+func ptrTo[T any](v T) *T { return &v }
 
 // allDefects returns the defects, by description.
 func allDefects() map[string]defect {
@@ -93,17 +96,17 @@ func allDefects() map[string]defect {
 
 // The test plants each defect in a copy, and runs its check. Every check has at least one defect.
 func TestChecksFindPlantedDefects(t *testing.T) {
-	originals := map[string]*rendered{}
+	originals := map[string]*rendering{}
 	for name, check := range checks {
-		originals[name] = rendering(t, "kind")
-		if name == "who speaks" {
-			originals[name] = rendering(t, "base") // in "kind", node ports admit any caller
+		originals[name] = getRendering(t, "kind")
+		if name == "connections" {
+			originals[name] = getRendering(t, "base") // in "kind", node ports admit any caller
 		}
 		if name == "backup" {
-			originals[name] = rendering(t, combined+"backup")
+			originals[name] = getRendering(t, basePlus+"backup")
 		}
 		if name == "front ends" {
-			originals[name] = rendering(t, allFrontEnds)
+			originals[name] = getRendering(t, allFrontEnds)
 		}
 		if found := check(originals[name]); len(found) > 0 {
 			t.Fatalf("%s finds something before anything is planted: %q", name, found)
@@ -113,7 +116,7 @@ func TestChecksFindPlantedDefects(t *testing.T) {
 	all := allDefects()
 	for what, p := range all {
 		broken := originals[p.check].clone()
-		p.damage(broken)
+		p.mutate(broken)
 		tried[p.check] = true
 		if found := strings.Join(checks[p.check](broken), "\n"); !strings.Contains(found, p.wantText) {
 			t.Errorf("%s: check %q does not report %q: %q", what, p.check, p.wantText, found)
@@ -128,27 +131,27 @@ func TestChecksFindPlantedDefects(t *testing.T) {
 }
 
 func TestCheckProductionFindsPlantedDefects(t *testing.T) {
-	r := rendering(t, "production")
-	for what, damage := range map[string]func(*rendered){
+	r := getRendering(t, "production")
+	for what, mutate := range map[string]func(*rendering){
 		"no anti-affinity": editPod("acceptor1", func(p *corev1.PodSpec, _ *corev1.Container) { p.Affinity = nil }),
-		"apart from everyone": editPod("acceptor1", func(p *corev1.PodSpec, _ *corev1.Container) {
+		"anti-affinity to all roles": editPod("acceptor1", func(p *corev1.PodSpec, _ *corev1.Container) {
 			p.Affinity.PodAntiAffinity.RequiredDuringSchedulingIgnoredDuringExecution[0].MatchLabelKeys = nil
 		}),
 		"not spread": editPod("learner1", func(p *corev1.PodSpec, _ *corev1.Container) {
 			p.TopologySpreadConstraints = nil
 		}),
-		"a disk of a machine's": func(r *rendered) {
+		"a disk that pods of one host can share": func(r *rendering) {
 			claim := objectsOf[*corev1.PersistentVolumeClaim](r)[0]
 			claim.Spec.AccessModes = []corev1.PersistentVolumeAccessMode{corev1.ReadWriteOnce}
 		},
-		"no storage class": func(r *rendered) {
+		"no storage class": func(r *rendering) {
 			objectsOf[*corev1.PersistentVolumeClaim](r)[0].Spec.StorageClassName = nil
 		},
 	} {
 		broken := r.clone()
-		damage(broken)
+		mutate(broken)
 		if len(checkProduction(broken)) == 0 {
-			t.Errorf("%s is not seen", what)
+			t.Errorf("%s is not detected", what)
 		}
 	}
 }

@@ -19,7 +19,8 @@ import (
 // The scheduler scores a host 0 if it lacks the label of any soft constraint (podtopologyspread, initPreScoreState). So
 // the only constraint must be on host names.
 func TestSpreadOverHostsNeedsNoZoneLabelsAndHonoursTaints(t *testing.T) {
-	for _, r := range []*rendered{rendering(t, compact), renderChart(t, ""), renderChart(t, "spread=DoNotSchedule")} {
+	for _, r := range []*rendering{getRendering(t, compact), renderChart(t, ""),
+		renderChart(t, "spread=DoNotSchedule")} {
 		pod := objectsOf[*appsv1.StatefulSet](r)[0].Spec.Template.Spec
 		if len(pod.TopologySpreadConstraints) != 1 {
 			t.Fatalf("the constraints are %v", pod.TopologySpreadConstraints)
@@ -37,7 +38,7 @@ func TestSpreadOverHostsNeedsNoZoneLabelsAndHonoursTaints(t *testing.T) {
 }
 
 func TestServicesOfMachinesHaveAPortForBrowsers(t *testing.T) {
-	for _, r := range []*rendered{rendering(t, compact), renderChart(t, "")} {
+	for _, r := range []*rendering{getRendering(t, compact), renderChart(t, "")} {
 		for _, name := range []string{"client", "m-1-client", "m-2-client", "m-3-client"} {
 			if ports := portsOf(service(r, name)); !slices.Contains(ports, webPort) {
 				t.Errorf("%s has the ports %q", name, ports)
@@ -47,9 +48,9 @@ func TestServicesOfMachinesHaveAPortForBrowsers(t *testing.T) {
 }
 
 func TestMachinesAdvertiseTheirPodsAddressOfEitherFamily(t *testing.T) {
-	for _, r := range []*rendered{rendering(t, compact), renderChart(t, "tls.enabled=false")} {
+	for _, r := range []*rendering{getRendering(t, compact), renderChart(t, "tls.enabled=false")} {
 		for _, ip := range []string{"10.1.2.3", "fd00:10:244::5", "fd00:1:2:3:4:5:6:7"} {
-			client := machineIn(t, r, "m-1", ip).Nodes[3]
+			client := machineSettings(t, r, "m-1", ip).Nodes[3]
 			if client.Advertise != net.JoinHostPort(ip, "6000") ||
 				client.GossipAdvertise != net.JoinHostPort(ip, "7946") {
 				t.Errorf("a pod at %s advertises %s and %s", ip, client.Advertise, client.GossipAdvertise)

@@ -33,31 +33,32 @@ type policyEvaluator struct {
 }
 
 // allows reports whether a connection may reach a pod's port. The port is the pod's own, not the Service's.
-func (j *policyEvaluator) allows(from, to endpoint, port int32, protocol corev1.Protocol) bool {
+func (evaluator *policyEvaluator) allows(from, to endpoint, port int32, protocol corev1.Protocol) bool {
 	if from.isPod() && from.namespace == to.namespace && from.name == to.name {
 		return true // no policy blocks a pod from itself
 	}
-	return j.allowsDirection(networkingv1.PolicyTypeEgress, from, to, to, port, protocol) &&
-		j.allowsDirection(networkingv1.PolicyTypeIngress, to, from, to, port, protocol)
+	return evaluator.allowsDirection(networkingv1.PolicyTypeEgress, from, to, to, port, protocol) &&
+		evaluator.allowsDirection(networkingv1.PolicyTypeIngress, to, from, to, port, protocol)
 }
 
 // allowsDirection evaluates the ingress or egress policies of self. A pod that no policy selects is not isolated.
 // Otherwise one matching rule of any policy is enough.
-func (j *policyEvaluator) allowsDirection(direction networkingv1.PolicyType, self, other, target endpoint, port int32,
+func (evaluator *policyEvaluator) allowsDirection(direction networkingv1.PolicyType, self, other, target endpoint,
+	port int32,
 	protocol corev1.Protocol) bool {
 	if !self.isPod() {
 		return true
 	}
 	isolated := false
-	for i := range j.policies {
-		p := &j.policies[i]
-		if p.Namespace != self.namespace || !j.selects(&p.Spec.PodSelector, self.labels) ||
+	for i := range evaluator.policies {
+		p := &evaluator.policies[i]
+		if p.Namespace != self.namespace || !evaluator.selects(&p.Spec.PodSelector, self.labels) ||
 			!slices.Contains(directions(p), direction) {
 			continue
 		}
 		isolated = true
 		for _, r := range rules(p, direction) {
-			if j.peersMatch(p, r.peers, other) && portsMatch(r.ports, target, port, protocol) {
+			if evaluator.peersMatch(p, r.peers, other) && portsMatch(r.ports, target, port, protocol) {
 				return true
 			}
 		}
@@ -97,7 +98,7 @@ func rules(p *networkingv1.NetworkPolicy, direction networkingv1.PolicyType) (li
 }
 
 // peersMatch reports whether a rule matches the other end. An empty list matches all.
-func (j *policyEvaluator) peersMatch(p *networkingv1.NetworkPolicy, list []networkingv1.NetworkPolicyPeer,
+func (evaluator *policyEvaluator) peersMatch(p *networkingv1.NetworkPolicy, list []networkingv1.NetworkPolicyPeer,
 	other endpoint) bool {
 	return len(list) == 0 || slices.ContainsFunc(list, func(peer networkingv1.NetworkPolicyPeer) bool {
 		switch {
@@ -107,26 +108,28 @@ func (j *policyEvaluator) peersMatch(p *networkingv1.NetworkPolicy, list []netwo
 			return false
 		case peer.NamespaceSelector == nil && other.namespace != p.Namespace:
 			return false
-		case peer.NamespaceSelector != nil && !j.selects(peer.NamespaceSelector, j.namespaces[other.namespace]):
+		case peer.NamespaceSelector != nil &&
+			!evaluator.selects(peer.NamespaceSelector, evaluator.namespaces[other.namespace]):
 			return false
 		}
 		// Within one entry both selectors must match. A missing pod selector matches all pods.
-		return peer.PodSelector == nil && peer.NamespaceSelector != nil || j.selects(peer.PodSelector, other.labels)
+		return peer.PodSelector == nil && peer.NamespaceSelector != nil ||
+			evaluator.selects(peer.PodSelector, other.labels)
 	})
 }
 
 // selects applies a selector. An empty selector matches everything, and a nil selector nothing.
-func (j *policyEvaluator) selects(s *metav1.LabelSelector, set labels.Set) bool {
-	selector := j.compiled[s]
+func (evaluator *policyEvaluator) selects(s *metav1.LabelSelector, set labels.Set) bool {
+	selector := evaluator.compiled[s]
 	if selector == nil {
 		var err error
 		if selector, err = metav1.LabelSelectorAsSelector(s); err != nil {
 			selector = labels.Nothing()
 		}
-		if j.compiled == nil {
-			j.compiled = map[*metav1.LabelSelector]labels.Selector{}
+		if evaluator.compiled == nil {
+			evaluator.compiled = map[*metav1.LabelSelector]labels.Selector{}
 		}
-		j.compiled[s] = selector
+		evaluator.compiled[s] = selector
 	}
 	return selector.Matches(set)
 }

@@ -8,21 +8,21 @@ import (
 	networkingv1 "k8s.io/api/networking/v1"
 )
 
-// The test removes each policy, port and role in turn. If no verdict changes, that part is superfluous, or the table
-// does not cover it.
+// The test removes each NetworkPolicy, and each port and role in one, in turn. Each removal must make the policies
+// disagree with the table of allowed connections. Otherwise that part is superfluous, or the table does not cover it.
 func TestPoliciesHaveNoSuperfluousPart(t *testing.T) {
-	base := rendering(t, combined+"backup-to-bucket")
+	base := getRendering(t, basePlus+"backup-to-bucket")
 	tried := 0
-	try := func(what string, damage func(*rendered)) {
+	try := func(what string, mutate func(*rendering)) {
 		tried++
 		broken := base.clone()
-		damage(broken)
+		mutate(broken)
 		if found, _ := policyMismatches(broken, extraAccessOf[base.name]); len(found) == 0 {
 			t.Errorf("removing %s changes no verdict", what)
 		}
 	}
 	for _, p := range objectsOf[*networkingv1.NetworkPolicy](base) {
-		try("policy "+p.Name, without[*networkingv1.NetworkPolicy](p.Name))
+		try("policy "+p.Name, removeObject[*networkingv1.NetworkPolicy](p.Name))
 		for _, direction := range []networkingv1.PolicyType{networkingv1.PolicyTypeIngress,
 			networkingv1.PolicyTypeEgress} {
 			for i, r := range rules(p, direction) {

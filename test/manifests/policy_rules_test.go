@@ -42,118 +42,134 @@ const (
 	tcp = corev1.ProtocolTCP
 	udp = corev1.ProtocolUDP
 
-	denyIn  = `podSelector: {}`
-	denyAll = `{podSelector: {}, policyTypes: [Ingress, Egress]}`
+	denyIngress = `podSelector: {}`
+	denyAll     = `{podSelector: {}, policyTypes: [Ingress, Egress]}`
 )
 
 var policyCases = []policyCase{
 	{"no policy isolates nobody", nil, farPeer, subject, 80, tcp, true},
-	{"an empty selector selects every pod", []string{denyIn}, peer, subject, 80, tcp, false},
-	{"without policyTypes and egress rules, egress stays open", []string{denyIn}, subject, farPeer, 80, tcp, true},
-	{"with egress rules, egress is a type by itself",
+	{"an empty selector selects every pod", []string{denyIngress}, peer, subject, 80, tcp, false},
+	{"without policyTypes and egress rules, egress stays open", []string{denyIngress}, subject, farPeer, 80, tcp, true},
+	{"egress rules imply the type Egress",
 		[]string{`{podSelector: {}, egress: [{to: [{podSelector: {matchLabels: {app: mate}}}]}]}`}, subject, farPeer,
 		80, tcp, false},
-	{"and ingress still is, too", []string{`{podSelector: {}, egress: [{}]}`}, peer, subject, 80, tcp, false},
+	{"with egress rules, Ingress is still a default type", []string{`{podSelector: {}, egress: [{}]}`}, peer, subject,
+		80, tcp, false},
 	{"policyTypes [Egress] leaves ingress open", []string{`{podSelector: {}, policyTypes: [Egress]}`}, farPeer, subject,
 		80, tcp, true},
 	{"policyTypes [Egress] without rules lets nothing out", []string{`{podSelector: {}, policyTypes: [Egress]}`},
 		subject, farPeer, 80, tcp, false},
 	{"ingress rules count for nothing if the types do not name ingress",
-		[]string{denyIn, `{podSelector: {}, policyTypes: [Egress], ingress: [{}]}`}, peer, subject, 80, tcp, false},
+		[]string{denyIngress, `{podSelector: {}, policyTypes: [Egress], ingress: [{}]}`}, peer, subject, 80, tcp,
+		false},
 	{"a policy of one pod does not isolate another", []string{`podSelector: {matchLabels: {app: here}}`}, subject, peer,
 		80, tcp, true},
 	{"ingress: [] allows nothing", []string{`{podSelector: {}, ingress: []}`}, peer, subject, 80, tcp, false},
-	{"ingress: [{}] allows everything", []string{denyIn, `{podSelector: {}, ingress: [{}]}`}, outside, subject,
+	{"ingress: [{}] allows everything", []string{denyIngress, `{podSelector: {}, ingress: [{}]}`}, outside, subject,
 		80, tcp, true},
-	{"policies add up", []string{denyIn, `{podSelector: {}, ingress: [{from: [{podSelector: {}}]}]}`}, peer, subject,
+	{"policies add up", []string{denyIngress, `{podSelector: {}, ingress: [{from: [{podSelector: {}}]}]}`}, peer,
+		subject,
 		80, tcp, true},
 	{"ingress alone is not enough if egress is denied", []string{denyAll, `{podSelector: {}, ingress: [{}]}`}, peer,
 		subject, 80, tcp, false},
 	{"egress alone is not enough if ingress is denied",
 		[]string{denyAll, `{podSelector: {}, policyTypes: [Egress], egress: [{}]}`}, peer, subject, 80, tcp, false},
-	{"both are", []string{denyAll, `{podSelector: {}, ingress: [{}], egress: [{}]}`}, peer, subject, 80, tcp, true},
+	{"ingress and egress together are enough", []string{denyAll, `{podSelector: {}, ingress: [{}], egress: [{}]}`},
+		peer, subject, 80, tcp, true},
 	{"a pod reaches itself whatever is denied", []string{denyAll}, subject, subject, 80, tcp, true},
 
 	{"a podSelector means the policy's own namespace",
-		[]string{denyIn, `{podSelector: {}, ingress: [{from: [{podSelector: {matchLabels: {app: mate}}}]}]}`}, farPeer,
+		[]string{denyIngress, `{podSelector: {}, ingress: [{from: [{podSelector: {matchLabels: {app: mate}}}]}]}`},
+		farPeer,
 		subject, 80, tcp, false},
-	{"also an empty one", []string{denyIn, `{podSelector: {}, ingress: [{from: [{podSelector: {}}]}]}`}, farPeer,
+	{"an empty podSelector also means the own namespace",
+		[]string{denyIngress, `{podSelector: {}, ingress: [{from: [{podSelector: {}}]}]}`}, farPeer,
 		subject, 80, tcp, false},
-	{"an empty namespaceSelector means all namespaces", []string{denyIn,
+	{"an empty namespaceSelector means all namespaces", []string{denyIngress,
 		`{podSelector: {}, ingress: [{from: [{namespaceSelector: {}}]}]}`}, farPeer, subject, 80, tcp, true},
-	{"but not the world outside", []string{denyIn, `{podSelector: {}, ingress: [{from: [{namespaceSelector: {}}]}]}`},
+	{"an empty namespaceSelector excludes outside addresses",
+		[]string{denyIngress, `{podSelector: {}, ingress: [{from: [{namespaceSelector: {}}]}]}`},
 		outside, subject, 80, tcp, false},
 	{"both selectors in one entry: both must fit (pod does)",
-		[]string{denyIn, `{podSelector: {}, ingress: [{from: [{namespaceSelector: {matchLabels: {name: away}}, ` +
+		[]string{denyIngress, `{podSelector: {}, ingress: [{from: [{namespaceSelector: {matchLabels: {name: away}}, ` +
 			`podSelector: {matchLabels: {app: mate}}}]}]}`}, farPeer, subject, 80, tcp, true},
 	{"both selectors in one entry: both must fit (pod does not)",
-		[]string{denyIn, `{podSelector: {}, ingress: [{from: [{namespaceSelector: {matchLabels: {name: away}}, ` +
+		[]string{denyIngress, `{podSelector: {}, ingress: [{from: [{namespaceSelector: {matchLabels: {name: away}}, ` +
 			`podSelector: {matchLabels: {app: mate}}}]}]}`}, farPod, subject, 80, tcp, false},
 	{"both selectors in one entry: both must fit (namespace does not)",
-		[]string{denyIn, `{podSelector: {}, ingress: [{from: [{namespaceSelector: {matchLabels: {name: away}}, ` +
+		[]string{denyIngress, `{podSelector: {}, ingress: [{from: [{namespaceSelector: {matchLabels: {name: away}}, ` +
 			`podSelector: {matchLabels: {app: mate}}}]}]}`}, peer, subject, 80, tcp, false},
 	{"two entries: one is enough",
-		[]string{denyIn, `{podSelector: {}, ingress: [{from: [{namespaceSelector: {matchLabels: {name: away}}}, ` +
+		[]string{denyIngress, `{podSelector: {}, ingress: [{from: [{namespaceSelector: {matchLabels: {name: away}}}, ` +
 			`{podSelector: {matchLabels: {app: mate}}}]}]}`}, farPod, subject, 80, tcp, true},
 	{"a rule's peers and ports belong together",
-		[]string{denyIn, `{podSelector: {}, ingress: [{from: [{podSelector: {matchLabels: {app: mate}}}], ` +
+		[]string{denyIngress, `{podSelector: {}, ingress: [{from: [{podSelector: {matchLabels: {app: mate}}}], ` +
 			`ports: [{port: 81}]}, {from: [{podSelector: {matchLabels: {app: x}}}], ports: [{port: 80}]}]}`}, peer,
 		subject, 80, tcp, false},
 
-	{"an ipBlock", []string{denyIn, `{podSelector: {}, ingress: [{from: [{ipBlock: {cidr: 203.0.113.0/24}}]}]}`},
+	{"an ipBlock", []string{denyIngress, `{podSelector: {}, ingress: [{from: [{ipBlock: {cidr: 203.0.113.0/24}}]}]}`},
 		outside, subject, 80, tcp, true},
-	{"an ipBlock elsewhere", []string{denyIn,
+	{"an ipBlock elsewhere", []string{denyIngress,
 		`{podSelector: {}, ingress: [{from: [{ipBlock: {cidr: 203.0.114.0/24}}]}]}`}, outside, subject, 80, tcp, false},
-	{"what is excepted is out",
-		[]string{denyIn, `{podSelector: {}, ingress: [{from: [{ipBlock: {cidr: 203.0.0.0/16, ` +
+	{"except removes addresses from an ipBlock",
+		[]string{denyIngress, `{podSelector: {}, ingress: [{from: [{ipBlock: {cidr: 203.0.0.0/16, ` +
 			`except: [203.0.113.0/24]}}]}]}`}, outside, subject, 80, tcp, false},
-	{"unless another entry lets it in",
-		[]string{denyIn, `{podSelector: {}, ingress: [{from: [{ipBlock: {cidr: 203.0.0.0/16, ` +
+	{"another entry can admit an excepted address",
+		[]string{denyIngress, `{podSelector: {}, ingress: [{from: [{ipBlock: {cidr: 203.0.0.0/16, ` +
 			`except: [203.0.113.0/24]}}, {ipBlock: {cidr: 203.0.113.9/32}}]}]}`}, outside, subject, 80, tcp, true},
 	{"egress to the world",
 		[]string{`{podSelector: {}, policyTypes: [Egress], egress: [{to: [{ipBlock: {cidr: 0.0.0.0/0}}]}]}`}, subject,
 		outside, 443, tcp, true},
 
-	{"a port without a protocol is TCP", []string{denyIn, `{podSelector: {}, ingress: [{ports: [{port: 80}]}]}`}, peer,
+	{"a port without a protocol is TCP", []string{denyIngress, `{podSelector: {}, ingress: [{ports: [{port: 80}]}]}`},
+		peer,
 		subject, 80, udp, false},
 	{"a protocol without a port is all its ports",
-		[]string{denyIn, `{podSelector: {}, ingress: [{ports: [{protocol: UDP}]}]}`}, peer, subject, 99, udp, true},
-	{"and no other protocol's", []string{denyIn, `{podSelector: {}, ingress: [{ports: [{protocol: UDP}]}]}`}, peer,
+		[]string{denyIngress, `{podSelector: {}, ingress: [{ports: [{protocol: UDP}]}]}`}, peer, subject, 99, udp,
+		true},
+	{"a protocol without a port excludes other protocols",
+		[]string{denyIngress, `{podSelector: {}, ingress: [{ports: [{protocol: UDP}]}]}`}, peer,
 		subject, 99, tcp, false},
-	{"another port", []string{denyIn, `{podSelector: {}, ingress: [{ports: [{port: 81}]}]}`}, peer, subject,
+	{"another port", []string{denyIngress, `{podSelector: {}, ingress: [{ports: [{port: 81}]}]}`}, peer, subject,
 		80, tcp, false},
-	{"a name is a port of the target", []string{denyIn, `{podSelector: {}, ingress: [{ports: [{port: http}]}]}`},
+	{"a port name refers to a port of the target",
+		[]string{denyIngress, `{podSelector: {}, ingress: [{ports: [{port: http}]}]}`},
 		outside, subject, 80, tcp, true},
-	{"and not another name's", []string{denyIn, `{podSelector: {}, ingress: [{ports: [{port: admin}]}]}`}, outside,
+	{"a port name matches no other port", []string{denyIngress,
+		`{podSelector: {}, ingress: [{ports: [{port: admin}]}]}`}, outside,
 		subject, 80, tcp, false},
-	{"a name has its protocol", []string{denyIn, `{podSelector: {}, ingress: [{ports: [{port: http-udp}]}]}`}, outside,
+	{"a named UDP port needs a UDP rule", []string{denyIngress,
+		`{podSelector: {}, ingress: [{ports: [{port: http-udp}]}]}`}, outside,
 		subject, 80, udp, false},
-	{"which must be the rule's", []string{denyIn, `{podSelector: {}, ingress: [{ports: [{port: http-udp}]}]}`}, outside,
+	{"a named UDP port does not match TCP", []string{denyIngress,
+		`{podSelector: {}, ingress: [{ports: [{port: http-udp}]}]}`}, outside,
 		subject, 80, tcp, false},
-	{"and must be asked for with it", []string{denyIn,
+	{"a named UDP port matches with a UDP rule", []string{denyIngress,
 		`{podSelector: {}, ingress: [{ports: [{port: http-udp, protocol: UDP}]}]}`}, outside, subject, 80, udp, true},
 	{"in egress, a name is the receiver's",
 		[]string{`{podSelector: {}, policyTypes: [Egress], egress: [{ports: [{port: http}]}]}`}, subject, peer,
 		80, tcp, true},
-	{"who has no such name is not reached by it",
+	{"a port name does not match a target that lacks it",
 		[]string{`{podSelector: {}, policyTypes: [Egress], egress: [{ports: [{port: http}]}]}`}, subject, farPeer,
 		80, tcp, false},
-	{"endPort is within", []string{denyIn, `{podSelector: {}, ingress: [{ports: [{port: 79, endPort: 80}]}]}`}, peer,
+	{"endPort is inclusive", []string{denyIngress, `{podSelector: {}, ingress: [{ports: [{port: 79, endPort: 80}]}]}`},
+		peer,
 		subject, 80, tcp, true},
-	{"and above it is not", []string{denyIn, `{podSelector: {}, ingress: [{ports: [{port: 70, endPort: 79}]}]}`}, peer,
+	{"a port above endPort is denied", []string{denyIngress,
+		`{podSelector: {}, ingress: [{ports: [{port: 70, endPort: 79}]}]}`}, peer,
 		subject, 80, tcp, false},
 
 	{"matchExpressions In",
-		[]string{denyIn, `{podSelector: {}, ingress: [{from: [{podSelector: {matchExpressions: [{key: app, ` +
+		[]string{denyIngress, `{podSelector: {}, ingress: [{from: [{podSelector: {matchExpressions: [{key: app, ` +
 			`operator: In, values: [mate, x]}]}}]}]}`}, peer, subject, 80, tcp, true},
-	{"NotIn also means who lacks the label",
-		[]string{denyIn, `{podSelector: {}, ingress: [{from: [{podSelector: {matchExpressions: [{key: role, ` +
+	{"NotIn also matches a pod without the label",
+		[]string{denyIngress, `{podSelector: {}, ingress: [{from: [{podSelector: {matchExpressions: [{key: role, ` +
 			`operator: NotIn, values: [x]}]}}]}]}`}, peer, subject, 80, tcp, true},
 	{"a policy of another namespace does not isolate", []string{`{podSelector: {}, policyTypes: [Ingress, Egress]}`},
 		farPeer, farPod, 80, tcp, true},
 }
 
-func specOf(t *testing.T, namespace, spec string) *networkingv1.NetworkPolicy {
+func parsePolicy(t *testing.T, namespace, spec string) *networkingv1.NetworkPolicy {
 	t.Helper()
 	p := &networkingv1.NetworkPolicy{}
 	p.Name, p.Namespace = "p", namespace
@@ -165,15 +181,16 @@ func specOf(t *testing.T, namespace, spec string) *networkingv1.NetworkPolicy {
 
 func TestEvaluatorFollowsNetworkPolicyRules(t *testing.T) {
 	for _, c := range policyCases {
-		j := policyEvaluator{namespaces: testNamespaces}
+		evaluator := policyEvaluator{namespaces: testNamespaces}
 		for _, spec := range c.policies {
-			j.policies = append(j.policies, *specOf(t, "home", spec))
+			evaluator.policies = append(evaluator.policies, *parsePolicy(t, "home", spec))
 		}
-		if got := j.allows(c.from, c.to, c.port, c.protocol); got != c.allowed {
-			t.Errorf("%s: from %s to %s %s %d: allowed is %v", c.name, c.from.name, c.to.name, c.protocol, c.port, got)
+		if got := evaluator.allows(c.from, c.to, c.port, c.protocol); got != c.allowed {
+			t.Errorf("%s: from %s to %s %s %d: allowed = %v, want %v",
+				c.name, c.from.name, c.to.name, c.protocol, c.port, got, c.allowed)
 		}
-		for i := range j.policies {
-			if found := validationErrors(&j.policies[i]); len(found) > 0 {
+		for i := range evaluator.policies {
+			if found := validationErrors(&evaluator.policies[i]); len(found) > 0 {
 				t.Errorf("%s: %v", c.name, found)
 			}
 		}
@@ -193,7 +210,8 @@ func TestInvalidPoliciesAreReported(t *testing.T) {
 		{`{podSelector: {}, egress: [{to: [{namespaceSelector: {matchExpressions: [{key: role, operator: In}]}}]}]}`,
 			"for 'in'"},
 	} {
-		if found := strings.Join(validationErrors(specOf(t, "home", c.spec)), "; "); !strings.Contains(found, c.want) {
+		if found := strings.Join(validationErrors(parsePolicy(t, "home", c.spec)), "; "); !strings.Contains(found,
+			c.want) {
 			t.Errorf("%s: %q does not contain %q", c.spec, found, c.want)
 		}
 	}

@@ -16,12 +16,15 @@ import (
 	"k8s.io/apimachinery/pkg/labels"
 )
 
+// A rendering is the set of Kubernetes objects that kustomize produces for an overlay, or for base with components.
+// Each check of a rendering returns its findings: one message for each problem.
+
 // The test widens or narrows the policy "operators" in several ways. Each change must show as a mismatch with the table
 // of allowed connections.
 func TestOperatorsPolicyAdmitsOnlyTheAPIServer(t *testing.T) {
-	for _, name := range []string{combined + "operators", "production"} {
-		r := rendering(t, name)
-		for wantText, damage := range map[string]func(*networkingv1.NetworkPolicySpec){
+	for _, name := range []string{basePlus + "operators", "production"} {
+		r := getRendering(t, name)
+		for wantText, mutate := range map[string]func(*networkingv1.NetworkPolicySpec){
 			"from outside to acceptor1 TCP 4000":    func(s *networkingv1.NetworkPolicySpec) { s.Ingress[0].From = nil },
 			"from user to acceptor1 TCP 4000":       func(s *networkingv1.NetworkPolicySpec) { s.Ingress[0].From[0].IPBlock.CIDR = "10.0.0.0/8" },
 			"from machine to learner2 TCP 5000":     func(s *networkingv1.NetworkPolicySpec) { s.Ingress[0].From[0].IPBlock.CIDR = "192.0.0.0/16" },
@@ -32,7 +35,7 @@ func TestOperatorsPolicyAdmitsOnlyTheAPIServer(t *testing.T) {
 			"from api server to learner1 TCP 5000": func(s *networkingv1.NetworkPolicySpec) { s.Ingress[0].From[0].IPBlock.CIDR = "198.51.100.0/24" },
 		} {
 			broken := r.clone()
-			editPolicy("operators", damage)(broken)
+			editPolicy("operators", mutate)(broken)
 			found, _ := policyMismatches(broken, extraAccessOf[name])
 			if !slices.ContainsFunc(found, func(f string) bool { return strings.HasPrefix(f, wantText+":") }) {
 				t.Errorf("%s: no finding begins with %q", name, wantText)
@@ -42,25 +45,25 @@ func TestOperatorsPolicyAdmitsOnlyTheAPIServer(t *testing.T) {
 }
 
 func TestProduction(t *testing.T) {
-	for _, finding := range checkProduction(rendering(t, "production")) {
+	for _, finding := range checkProduction(getRendering(t, "production")) {
 		t.Error(finding)
 	}
 }
 
 // checkProduction checks that a failing machine takes down at most one node of each role, and that each disk belongs to
 // one pod.
-func checkProduction(r *rendered) []string {
+func checkProduction(r *rendering) []string {
 	var f findings
 	for _, d := range nodes(r) {
 		pod := d.Spec.Template
-		apart := false
+		hasAntiAffinity := false
 		if a := pod.Spec.Affinity; a != nil && a.PodAntiAffinity != nil {
 			for _, term := range a.PodAntiAffinity.RequiredDuringSchedulingIgnoredDuringExecution {
-				apart = apart || term.TopologyKey == corev1.LabelHostname &&
+				hasAntiAffinity = hasAntiAffinity || term.TopologyKey == corev1.LabelHostname &&
 					selectsOwnRole(r, d.Name, term.LabelSelector, term.MatchLabelKeys)
 			}
 		}
-		if !apart {
+		if !hasAntiAffinity {
 			f.addf("%s may share a machine with another %s", d.Name, roleOfID(d.Name))
 		}
 		spread := slices.ContainsFunc(pod.Spec.TopologySpreadConstraints, func(c corev1.TopologySpreadConstraint) bool {
@@ -72,7 +75,8 @@ func checkProduction(r *rendered) []string {
 		}
 	}
 	for _, c := range objectsOf[*corev1.PersistentVolumeClaim](r) {
-		f.expect(c.Name+": access modes", c.Spec.AccessModes, []corev1.PersistentVolumeAccessMode{corev1.ReadWriteOncePod})
+		f.expect(c.Name+": access modes", c.Spec.AccessModes,
+			[]corev1.PersistentVolumeAccessMode{corev1.ReadWriteOncePod})
 		if c.Spec.StorageClassName == nil || *c.Spec.StorageClassName == "" {
 			f.addf("%s has no storage class", c.Name)
 		}
@@ -82,7 +86,7 @@ func checkProduction(r *rendered) []string {
 
 // selectsOwnRole reports whether a node's term selects exactly the nodes of its role. matchLabelKeys adds the node's
 // own value of each such label.
-func selectsOwnRole(r *rendered, id string, s *metav1.LabelSelector, keys []string) bool {
+func selectsOwnRole(r *rendering, id string, s *metav1.LabelSelector, keys []string) bool {
 	selector, err := metav1.LabelSelectorAsSelector(s)
 	if err != nil {
 		return false
@@ -102,7 +106,7 @@ func selectsOwnRole(r *rendered, id string, s *metav1.LabelSelector, keys []stri
 		}
 	}
 	slices.Sort(matched)
-	return slices.Equal(matched, ofRole(r, roleOfID(id)))
+	return slices.Equal(matched, nodeIDsOfRole(r, roleOfID(id)))
 }
 
 // TestManualStatesTheProductionDiskSize compares the sentence below the table of settings
@@ -112,7 +116,7 @@ func TestManualStatesTheProductionDiskSize(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	r := rendering(t, "production")
+	r := getRendering(t, "production")
 	journal := resource.MustParse(configMap(r, configName).Data["PAXOS_DISK_LIMIT_BYTES"])
 	var volume *resource.Quantity
 	for _, claim := range objectsOf[*corev1.PersistentVolumeClaim](r) {

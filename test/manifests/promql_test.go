@@ -24,8 +24,9 @@ func readMonitoringFile(t *testing.T, name string) []byte {
 	return text
 }
 
-// grafana replaces Grafana's own variables with numbers, as Grafana does before a query.
-var grafana = strings.NewReplacer("$__rate_interval", "1m", "${__rate_interval}", "1m", "$__interval", "15s", "$__range", "1h")
+// grafanaVariables replaces Grafana's own variables with numbers, as Grafana does before a query.
+var grafanaVariables = strings.NewReplacer("$__rate_interval", "1m", "${__rate_interval}", "1m", "$__interval", "15s",
+	"$__range", "1h")
 
 // The test parses the rules as Prometheus does.
 func TestAlertRulesParse(t *testing.T) {
@@ -57,7 +58,8 @@ func TestAlertRulesParse(t *testing.T) {
 }
 
 func parseRules(text []byte) (*rulefmt.RuleGroups, []error) {
-	return rulefmt.Parse(text, false, model.UTF8Validation, parser.NewParser(parser.Options{}), slog.New(slog.NewTextHandler(io.Discard, nil)))
+	return rulefmt.Parse(text, false, model.UTF8Validation, parser.NewParser(parser.Options{}),
+		slog.New(slog.NewTextHandler(io.Discard, nil)))
 }
 
 // TestDashboardExpressionsParse parses every expression of the dashboard.
@@ -69,7 +71,7 @@ func TestDashboardExpressionsParse(t *testing.T) {
 	all := expressions(board)
 	promql := parser.NewParser(parser.Options{})
 	for _, e := range all {
-		if _, err := promql.ParseExpr(grafana.Replace(e)); err != nil {
+		if _, err := promql.ParseExpr(grafanaVariables.Replace(e)); err != nil {
 			t.Errorf("%s: %v", e, err)
 		}
 	}
@@ -77,7 +79,7 @@ func TestDashboardExpressionsParse(t *testing.T) {
 		t.Errorf("the dashboard has %d expressions only", len(all))
 	}
 	t.Logf("%d expressions", len(all))
-	if _, err := promql.ParseExpr(grafana.Replace("sum(rate(paxos_x[$__rate_interval])")); err == nil {
+	if _, err := promql.ParseExpr(grafanaVariables.Replace("sum(rate(paxos_x[$__rate_interval])")); err == nil {
 		t.Error("an invalid expression is accepted")
 	}
 }

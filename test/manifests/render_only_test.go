@@ -14,7 +14,7 @@ import (
 // renderOnly has the chart's values for tools such as Argo CD, which render the chart and apply the result themselves.
 const renderOnly = "renderOnly=true,tls.enabled=true,users.enabled=true,backup.enabled=true"
 
-func initialises(pod corev1.PodSpec) bool {
+func runsInit(pod corev1.PodSpec) bool {
 	return slices.ContainsFunc(slices.Concat(pod.InitContainers, pod.Containers),
 		func(c corev1.Container) bool { return len(c.Args) > 0 && c.Args[0] == "init" })
 }
@@ -34,18 +34,19 @@ func TestRenderOnlyIsRepeatableAndHasNoKeysOrHooks(t *testing.T) {
 func TestSyncNeverInitialises(t *testing.T) {
 	for _, values := range []string{"", renderOnly} {
 		for _, job := range objectsOf[*batchv1.Job](renderChart(t, values)) {
-			if initialises(job.Spec.Template.Spec) && job.Annotations["argocd.argoproj.io/hook"] != "Skip" {
+			if runsInit(job.Spec.Template.Spec) && job.Annotations["argocd.argoproj.io/hook"] != "Skip" {
 				t.Errorf("%q: Argo CD runs %s", values, job.Name)
 			}
 		}
 	}
 	manual := copiesByName(renderChart(t, renderOnly))["CronJob paxos-init"].(*batchv1.CronJob).Spec
-	if !initialises(manual.JobTemplate.Spec.Template.Spec) || !*manual.Suspend {
+	if !runsInit(manual.JobTemplate.Spec.Template.Spec) || !*manual.Suspend {
 		t.Errorf("paxos-init is %v", manual)
 	}
 }
 
-// The API server refuses a change of a Job's pod.
+// The API server refuses a change of a Job's pod. So a Job that is not a Helm hook must get a new name when its image
+// changes, or it would block the upgrade.
 func TestJobWithAnotherPodHasAnotherName(t *testing.T) {
 	for _, values := range []string{"backup.enabled=true", renderOnly} {
 		before := copiesByName(renderChart(t, values))
@@ -57,7 +58,8 @@ func TestJobWithAnotherPodHasAnotherName(t *testing.T) {
 	}
 }
 
-// The drill "template" of test/e2e shows that an API server refuses these changes.
+// The admission policy must cover the objects whose settings may not change after the installation. test/e2e shows that
+// an API server then refuses such changes.
 func TestRenderOnlyAdmissionPolicyCoversImmutableSettings(t *testing.T) {
 	r := renderChart(t, renderOnly)
 	policy := objectsOf[*admissionv1.ValidatingAdmissionPolicy](r)[0]

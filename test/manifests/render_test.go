@@ -29,20 +29,20 @@ const (
 	namespace  = "paxos"
 )
 
-// rendered is a rendering: the objects that kubectl apply -k would send, or the error of kustomize.
-type rendered struct {
+// rendering holds the objects that kubectl apply -k would send for one overlay, or the error of kustomize.
+type rendering struct {
 	name    string
 	objects []runtime.Object
 	err     error
 }
 
-// combined is the prefix of the names of renderings that are not overlays, but base with components.
-const combined = "base + "
+// basePlus begins the name of a rendering that is not an overlay, but base with components, such as "base + tls".
+const basePlus = "base + "
 
 // renderings renders everything once: base, every overlay, and base with every component. The results are shared, so
 // clone one before changing it.
-var renderings = sync.OnceValues(func() (map[string]*rendered, error) {
-	all := map[string]*rendered{}
+var renderings = sync.OnceValues(func() (map[string]*rendering, error) {
+	all := map[string]*rendering{}
 	dirs, err := filepath.Glob(filepath.Join(repository, "k8s/overlays/*/kustomization.yaml"))
 	if err != nil {
 		return nil, err
@@ -64,20 +64,20 @@ var renderings = sync.OnceValues(func() (map[string]*rendered, error) {
 			return nil, err
 		}
 	}
-	return all, addCombined(all, strings.Split(strings.TrimPrefix(allFrontEnds, combined), " + ")...)
+	return all, addCombined(all, strings.Split(strings.TrimPrefix(allFrontEnds, basePlus), " + ")...)
 })
 
-func addRendering(all map[string]*rendered, name, dir string) {
+func addRendering(all map[string]*rendering, name, dir string) {
 	r, err := render(dir)
 	if err != nil {
-		r = &rendered{err: err}
+		r = &rendering{err: err}
 	}
 	r.name, all[name] = name, r
 }
 
 // addCombined renders base with components, as an operator's own overlay
 // would. Kustomize takes relative paths only.
-func addCombined(all map[string]*rendered, components ...string) (err error) {
+func addCombined(all map[string]*rendering, components ...string) (err error) {
 	dir, err := os.MkdirTemp("", "paxos-manifests-")
 	if err != nil {
 		return err
@@ -101,12 +101,12 @@ func addCombined(all map[string]*rendered, components ...string) (err error) {
 	if err := os.WriteFile(filepath.Join(dir, "kustomization.yaml"), []byte(text), 0o600); err != nil {
 		return err
 	}
-	addRendering(all, combined+strings.Join(components, " + "), dir)
+	addRendering(all, basePlus+strings.Join(components, " + "), dir)
 	return nil
 }
 
 // render does what kubectl kustomize does, with the library that is in kubectl.
-func render(dir string) (*rendered, error) {
+func render(dir string) (*rendering, error) {
 	resources, err := krusty.MakeKustomizer(krusty.MakeDefaultOptions()).Run(filesys.MakeFsOnDisk(), dir)
 	if err != nil {
 		return nil, err
@@ -114,8 +114,8 @@ func render(dir string) (*rendered, error) {
 	return decodeAll(resources)
 }
 
-func decodeAll(resources resmap.ResMap) (*rendered, error) {
-	r := &rendered{}
+func decodeAll(resources resmap.ResMap) (*rendering, error) {
+	r := &rendering{}
 	for _, resource := range resources.Resources() {
 		text, err := resource.AsYAML()
 		if err != nil {
@@ -146,11 +146,12 @@ var strictDecoder = sync.OnceValue(func() *json.Serializer {
 	}
 	scheme.Scheme.AddKnownTypeWithName(certManager.WithKind("Certificate"), &certificate{})
 	scheme.Scheme.AddKnownTypeWithName(certManager.WithKind("Issuer"), &issuer{})
-	return json.NewSerializerWithOptions(json.DefaultMetaFactory, scheme.Scheme, scheme.Scheme, json.SerializerOptions{Yaml: true, Strict: true})
+	return json.NewSerializerWithOptions(json.DefaultMetaFactory, scheme.Scheme, scheme.Scheme,
+		json.SerializerOptions{Yaml: true, Strict: true})
 })
 
 // objectsOf lists the objects of one type.
-func objectsOf[T runtime.Object](r *rendered) (list []T) {
+func objectsOf[T runtime.Object](r *rendering) (list []T) {
 	for _, o := range r.objects {
 		if o, ok := o.(T); ok {
 			list = append(list, o)
@@ -160,8 +161,8 @@ func objectsOf[T runtime.Object](r *rendered) (list []T) {
 }
 
 // clone returns a copy that a test may damage.
-func (r *rendered) clone() *rendered {
-	c := &rendered{name: r.name}
+func (r *rendering) clone() *rendering {
+	c := &rendering{name: r.name}
 	for _, o := range r.objects {
 		c.objects = append(c.objects, o.DeepCopyObject())
 	}
@@ -169,13 +170,13 @@ func (r *rendered) clone() *rendered {
 }
 
 // allRenderings returns all renderings of single nodes, sorted by name.
-func allRenderings(t *testing.T) []*rendered {
+func allRenderings(t *testing.T) []*rendering {
 	t.Helper()
 	all, err := renderings()
 	if err != nil {
 		t.Fatal(err)
 	}
-	var list []*rendered
+	var list []*rendering
 	for _, name := range slices.Sorted(maps.Keys(all)) {
 		if all[name].err != nil {
 			t.Errorf("%s: %v", name, all[name].err)
@@ -188,8 +189,8 @@ func allRenderings(t *testing.T) []*rendered {
 	return list
 }
 
-// rendering returns the rendering with this name.
-func rendering(t *testing.T, name string) *rendered {
+// getRendering returns the rendering with this name.
+func getRendering(t *testing.T, name string) *rendering {
 	t.Helper()
 	all, err := renderings()
 	if err != nil {
@@ -206,8 +207,9 @@ func rendering(t *testing.T, name string) *rendered {
 }
 
 func TestEveryOverlayRendersAndDecodes(t *testing.T) {
-	missing := []string{"base", "kind", "minikube", "five-acceptors", "production", combined + "nodeports", combined + "ingress", combined + "monitoring", combined + "operators",
-		combined + "prometheus-operator", combined + "backup", combined + "backup-to-bucket"}
+	missing := []string{"base", "kind", "minikube", "five-acceptors", "production", basePlus + "nodeports",
+		basePlus + "ingress", basePlus + "monitoring", basePlus + "operators",
+		basePlus + "prometheus-operator", basePlus + "backup", basePlus + "backup-to-bucket"}
 	for _, r := range allRenderings(t) {
 		missing = slices.DeleteFunc(missing, func(name string) bool { return name == r.name && len(r.objects) > 30 })
 		kinds := map[string]int{}
@@ -239,11 +241,11 @@ func TestEveryOverlayRendersAndDecodes(t *testing.T) {
 func TestTheDecoderIsStrict(t *testing.T) {
 	good := "apiVersion: v1\nkind: Service\nmetadata:\n  name: x\nspec:\n  publishNotReadyAddresses: true\n"
 	if o, err := decode([]byte(good)); err != nil || !o.(*corev1.Service).Spec.PublishNotReadyAddresses {
-		t.Errorf("a right object is refused: %v", err)
+		t.Errorf("a valid object is refused: %v", err)
 	}
 	for what, bad := range map[string]string{
 		"an unknown field":     strings.Replace(good, "publishNot", "publishnot", 1),
-		"a key said twice":     good + "  publishNotReadyAddresses: false\n",
+		"a duplicate key":      good + "  publishNotReadyAddresses: false\n",
 		"a wrong type":         strings.Replace(good, "true", "perhaps", 1),
 		"an unknown kind":      strings.Replace(good, "kind: Service", "kind: Servant", 1),
 		"an unknown version":   strings.Replace(good, "v1", "v7", 1),

@@ -13,8 +13,10 @@ import (
 	"k8s.io/pod-security-admission/policy"
 )
 
-// templates returns the pod templates of all objects, including those that are not nodes.
-func templates(r *rendered) map[string]*corev1.PodTemplateSpec {
+// A rendering is the set of Kubernetes objects that kustomize produces for an overlay, or for base with components.
+
+// podTemplates returns the pod templates of all objects, including those that are not nodes.
+func podTemplates(r *rendering) map[string]*corev1.PodTemplateSpec {
 	all := map[string]*corev1.PodTemplateSpec{}
 	for _, o := range r.objects {
 		switch o := o.(type) {
@@ -36,9 +38,9 @@ func templates(r *rendered) map[string]*corev1.PodTemplateSpec {
 }
 
 // checkRestricted runs the same checks as the API server's admission plugin.
-func checkRestricted(r *rendered) []string {
+func checkRestricted(r *rendering) []string {
 	var f findings
-	all := templates(r)
+	all := podTemplates(r)
 	if len(all) < len(expectedShapes[r.name].ids()) {
 		f.addf("there are %d pods only", len(all))
 	}
@@ -51,10 +53,13 @@ func checkRestricted(r *rendered) []string {
 	return f
 }
 
-var evaluator = sync.OnceValues(func() (policy.Evaluator, error) { return policy.NewEvaluator(policy.DefaultChecks(), nil) })
+var podSecurityEvaluator = sync.OnceValues(func() (policy.Evaluator,
+	error) {
+	return policy.NewEvaluator(policy.DefaultChecks(), nil)
+})
 
 func restrictedViolations(template *corev1.PodTemplateSpec) (why []string) {
-	evaluator, err := evaluator()
+	evaluator, err := podSecurityEvaluator()
 	if err != nil {
 		return []string{err.Error()}
 	}
@@ -69,9 +74,11 @@ func restrictedViolations(template *corev1.PodTemplateSpec) (why []string) {
 
 // A pod without a security context must be refused, for the expected reasons.
 func TestRestrictedProfileRefusesABarePod(t *testing.T) {
-	bare := &corev1.PodTemplateSpec{Spec: corev1.PodSpec{HostNetwork: true, Containers: []corev1.Container{{Name: "bare", Image: "bare"}}}}
+	bare := &corev1.PodTemplateSpec{Spec: corev1.PodSpec{HostNetwork: true,
+		Containers: []corev1.Container{{Name: "bare", Image: "bare"}}}}
 	why := strings.Join(restrictedViolations(bare), "; ")
-	for _, want := range []string{"allowPrivilegeEscalation", "unrestricted capabilities", "runAsNonRoot", "seccompProfile", "host namespaces"} {
+	for _, want := range []string{"allowPrivilegeEscalation", "unrestricted capabilities", "runAsNonRoot",
+		"seccompProfile", "host namespaces"} {
 		if !strings.Contains(why, want) {
 			t.Errorf("a bare pod is refused because %q; %q is missing", why, want)
 		}

@@ -29,7 +29,7 @@ func durationConstant(source, name string) (time.Duration, error) {
 	}
 	for n := range ast.Preorder(file) {
 		if spec, ok := n.(*ast.ValueSpec); ok && spec.Names[0].Name == name && len(spec.Values) > 0 {
-			if d, ok := duration(spec.Values[0]); ok {
+			if d, ok := evalDuration(spec.Values[0]); ok {
 				return d, nil
 			}
 		}
@@ -37,18 +37,19 @@ func durationConstant(source, name string) (time.Duration, error) {
 	return 0, fmt.Errorf("%s has no constant %s any more", source, name)
 }
 
-// duration evaluates an expression such as time.Second or 500 * time.Millisecond.
-func duration(e ast.Expr) (time.Duration, bool) {
+// evalDuration evaluates an expression such as time.Second or 500 * time.Millisecond.
+func evalDuration(e ast.Expr) (time.Duration, bool) {
 	switch e := e.(type) {
 	case *ast.SelectorExpr:
-		d, ok := map[string]time.Duration{"Millisecond": time.Millisecond, "Second": time.Second, "Minute": time.Minute}[e.Sel.Name]
+		d, ok := map[string]time.Duration{"Millisecond": time.Millisecond, "Second": time.Second,
+			"Minute": time.Minute}[e.Sel.Name]
 		return d, ok
 	case *ast.BasicLit:
 		n, err := strconv.Atoi(e.Value)
 		return time.Duration(n), err == nil
 	case *ast.BinaryExpr:
-		x, ok := duration(e.X)
-		y, okY := duration(e.Y)
+		x, ok := evalDuration(e.X)
+		y, okY := evalDuration(e.Y)
 		return x * y, ok && okY && e.Op == token.MUL
 	}
 	return 0, false

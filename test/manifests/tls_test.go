@@ -18,6 +18,9 @@ import (
 	"paxos/paxos"
 )
 
+// A rendering is the set of Kubernetes objects that kustomize produces for an overlay, or for base with components.
+// Each check of a rendering returns its findings: one message for each problem.
+
 const (
 	tlsVolume    = "tls"
 	tlsDirectory = "/etc/paxos/tls"
@@ -26,7 +29,7 @@ const (
 
 // tlsRequire maps each rendering with TLS to its PAXOS_TLS_REQUIRE, which says which callers must use TLS.
 var tlsRequire = map[string]string{
-	"production": "all", combined + "tls-only": "all", combined + "tls": "nodes", allFrontEnds: "all",
+	"production": "all", basePlus + "tls-only": "all", basePlus + "tls": "nodes", allFrontEnds: "all",
 }
 
 var tlsFiles = map[string]string{"PAXOS_TLS_CERT": "tls.crt", "PAXOS_TLS_KEY": "tls.key", "PAXOS_TLS_CA": "ca.crt"}
@@ -74,18 +77,18 @@ func (i issuer) DeepCopyObject() runtime.Object { return &i }
 
 // checkTLS checks that each pod has its own key where the settings say, and that probes and scrapes use TLS as the
 // nodes require.
-func checkTLS(r *rendered) []string {
+func checkTLS(r *rendering) []string {
 	var f findings
 	settings, require := configMap(r, configName), tlsRequire[r.name]
 	f.expect("PAXOS_TLS_REQUIRE", settings.Data["PAXOS_TLS_REQUIRE"], require)
 	f.expect("that users are required", settings.Annotations["paxos/users"] == "required",
-		r.name == "production" || r.name == combined+"users")
+		r.name == "production" || r.name == basePlus+"users")
 	for key, file := range tlsFiles {
 		f.expect("that "+key+" is mounted", settings.Data[key] == path.Join(tlsDirectory, file), require != "")
 	}
 	for _, d := range nodes(r) {
 		pod, c := d.Spec.Template, container(d)
-		f = append(f, checkOwnKey(d.Name, pod.Spec, r.name != combined+"tls")...)
+		f = append(f, checkTLSSecret(d.Name, pod.Spec, r.name != basePlus+"tls")...)
 		f.expect(d.Name+": TLS of scrapes", pod.Annotations["prometheus.io/scheme"] == "https", require == "all")
 		for _, p := range []*corev1.Probe{c.StartupProbe, c.LivenessProbe, c.ReadinessProbe} {
 			secure := p != nil && p.HTTPGet != nil && p.HTTPGet.Scheme == corev1.URISchemeHTTPS
@@ -93,16 +96,16 @@ func checkTLS(r *rendered) []string {
 		}
 	}
 	for _, job := range objectsOf[*batchv1.CronJob](r) {
-		f = append(f, checkOwnKey(job.Name, job.Spec.JobTemplate.Spec.Template.Spec, true)...)
+		f = append(f, checkTLSSecret(job.Name, job.Spec.JobTemplate.Spec.Template.Spec, true)...)
 	}
-	if r.name == combined+"tls" {
+	if r.name == basePlus+"tls" {
 		f = append(f, checkCertificates(r)...)
 	}
 	return f
 }
 
-// checkOwnKey checks that a pod mounts its own TLS Secret, and whether that Secret is optional.
-func checkOwnKey(owner string, pod corev1.PodSpec, optional bool) (f findings) {
+// checkTLSSecret checks that a pod mounts its own TLS Secret, and whether that Secret is optional.
+func checkTLSSecret(owner string, pod corev1.PodSpec, optional bool) (f findings) {
 	i := slices.IndexFunc(pod.Volumes, func(v corev1.Volume) bool { return v.Name == tlsVolume && v.Secret != nil })
 	mount := func(m corev1.VolumeMount) bool {
 		return m.Name == tlsVolume && m.MountPath == tlsDirectory && m.SubPath == "" // a subPath is never renewed
@@ -117,7 +120,7 @@ func checkOwnKey(owner string, pod corev1.PodSpec, optional bool) (f findings) {
 }
 
 // checkCertificates checks that cert-manager issues the certificates that nodes and tools accept, from one authority.
-func checkCertificates(r *rendered) (f findings) {
+func checkCertificates(r *rendering) (f findings) {
 	bySecret, issuerSecrets := map[string]*certificate{}, map[string]string{}
 	for _, c := range objectsOf[*certificate](r) {
 		bySecret[c.Spec.SecretName] = c
@@ -154,7 +157,7 @@ func checkCertificates(r *rendered) (f findings) {
 			issued.URIs = append(issued.URIs, uri)
 		}
 		cluster := configMap(r, configName).Data["PAXOS_CLUSTER_NAME"]
-		f.expect(owner+": whom it names", certs.NamesIn(issued, cluster), want)
+		f.expect(owner+": names in the certificate", certs.NamesIn(issued, cluster), want)
 		f.expect(owner+": client auth", slices.Contains(c.Spec.Usages, "client auth"), true)
 		f.expect(owner+": its authority", issuerSecrets[c.Spec.IssuerRef.Name], "paxos-authority")
 		f.expect(owner+": renewal before the alert", c.Spec.Duration.Duration/3 > 30*24*time.Hour, true)
@@ -163,21 +166,21 @@ func checkCertificates(r *rendered) (f findings) {
 }
 
 func TestDefectsOfTLSAreFound(t *testing.T) {
-	for what, damage := range map[string]func(*rendered){
-		"no certificate": without[*certificate]("paxos-tls-learner2"),
-		"no issuer":      without[*issuer]("paxos"),
-		"another name":   func(r *rendered) { configMap(r, configName).Data["PAXOS_CLUSTER_NAME"] = "blue" },
+	for what, mutate := range map[string]func(*rendering){
+		"no certificate": removeObject[*certificate]("paxos-tls-learner2"),
+		"no issuer":      removeObject[*issuer]("paxos"),
+		"another name":   func(r *rendering) { configMap(r, configName).Data["PAXOS_CLUSTER_NAME"] = "blue" },
 	} {
-		broken := rendering(t, combined+"tls").clone()
-		if damage(broken); len(checkTLS(broken)) == 0 {
-			t.Errorf("%s is not found", what)
+		broken := getRendering(t, basePlus+"tls").clone()
+		if mutate(broken); len(checkTLS(broken)) == 0 {
+			t.Errorf("the defect %q is not detected", what)
 		}
 	}
 }
 
 func TestCertManagerDoesNotWeakenTLSOnly(t *testing.T) {
 	for _, order := range [][]string{{"tls", "tls-only"}, {"tls-only", "tls"}} {
-		all := map[string]*rendered{}
+		all := map[string]*rendering{}
 		if err := addCombined(all, order...); err != nil {
 			t.Fatal(err)
 		}

@@ -10,21 +10,21 @@ import (
 	"sigs.k8s.io/kind/pkg/apis/config/defaults"
 )
 
-// kubectl is supported within one minor version of the API server. Here that is the version that kind creates by
-// default.
+// kubectl is supported within one minor version of the API server. The test compares the kubectl that the scripts
+// install with the Kubernetes version of kind's default node image.
 func TestKubectlVersionMatchesTheNode(t *testing.T) {
 	text, err := os.ReadFile(filepath.Join(repository, "scripts/lib/install.sh"))
 	if err != nil {
 		t.Fatal(err)
 	}
-	kubectl := minor(t, string(text), `KUBECTL_FOR_KIND=v1\.(\d+)\.`)
-	node := minor(t, defaults.Image, `:v1\.(\d+)\.`)
+	kubectl := minorVersion(t, string(text), `KUBECTL_FOR_KIND=v1\.(\d+)\.`)
+	node := minorVersion(t, defaults.Image, `:v1\.(\d+)\.`)
 	if kubectl < node-1 || kubectl > node+1 {
 		t.Errorf("the scripts install kubectl 1.%d beside a node of 1.%d", kubectl, node)
 	}
 }
 
-func minor(t *testing.T, text, pattern string) int {
+func minorVersion(t *testing.T, text, pattern string) int {
 	t.Helper()
 	found := regexp.MustCompile(pattern).FindStringSubmatch(text)
 	if found == nil {
