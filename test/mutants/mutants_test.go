@@ -136,8 +136,9 @@ func fakeSimulator(t *testing.T, script string) string {
 func TestSimulatorOutputDecidesTheVerdict(t *testing.T) {
 	sums := `echo '{"sums":{"seeds":7,"events":70},"seconds":1}'` + "\n"
 	for name, c := range map[string]struct{ script, checker, wantErr string }{
-		"no failure":             {sums, "", ""},
-		"the lowest seed counts": {`echo '{"seed":5,"checker":"late"}'; echo '{"seed":3,"checker":"agreement","text":"two"}'` + "\n" + sums + "exit 1", "agreement", ""},
+		"no failure": {sums, "", ""},
+		"the lowest seed counts": {`echo '{"seed":5,"checker":"late"}'; ` +
+			`echo '{"seed":3,"checker":"agreement","text":"two"}'` + "\n" + sums + "exit 1", "agreement", ""},
 		"a crash names no seed": {"echo 'panic: index out of range' >&2; echo 'goroutine 1' >&2; exit 2", "",
 			`named no seed; it said "panic: index out of range"`},
 		"a failure without a seed": {`echo '{"checker":"late"}'` + "\n" + sums + "exit 1", "",
