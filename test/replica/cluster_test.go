@@ -47,11 +47,11 @@ func buildInExternalModule(t *testing.T, files map[string]string) string {
 	testutil.DependOnProduct(t)
 	root, err := filepath.Abs("../..")
 	sums, sumsErr := os.ReadFile(root + "/go.sum")
-	ours, oursErr := os.ReadFile(root + "/go.mod")
+	goMod, oursErr := os.ReadFile(root + "/go.mod")
 	testutil.Must(t, err, sumsErr, oursErr)
 	dir := t.TempDir()
 	module := fmt.Appendf(nil, "module outside%s\nrequire paxos v0.0.0\n\nreplace paxos => %q\n",
-		strings.TrimPrefix(string(ours), "module paxos"), root)
+		strings.TrimPrefix(string(goMod), "module paxos"), root)
 	testutil.Must(t, os.WriteFile(dir+"/go.mod", module, 0o600), os.WriteFile(dir+"/go.sum", sums, 0o600))
 	for name, source := range files {
 		testutil.Must(t, os.WriteFile(filepath.Join(dir, name), []byte(source), 0o600))
@@ -63,7 +63,8 @@ func buildInExternalModule(t *testing.T, files map[string]string) string {
 
 var members = []string{"m1", "m2", "m3"}
 
-// counterCluster is three replicas of examples/counter, a spare host m4, and a host for paxosctl.
+// counterCluster is three replicas of examples/counter, a spare host m4, and a host for paxosctl. Each host is a
+// network namespace. A replica is one process of a user's replicated program.
 type counterCluster struct {
 	*netns.World
 	t                 *testing.T

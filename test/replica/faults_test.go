@@ -24,8 +24,11 @@ import (
 	"paxos/test/support/testutil"
 )
 
-// TestJobsUnderFaults adds jobs during each kind of fault, and then checks the commands that each replica has applied.
-// With PAXOS_LONG it repeats the faults in random order. The replica that leads runs a worker, which finishes the jobs.
+// TestJobsUnderFaults runs three replicas of the job queue in examples/jobs. It adds jobs during each kind of fault,
+// and then checks the commands that each replica has applied. With PAXOS_LONG it repeats the faults in random order.
+//
+// The replica that leads runs a worker, which finishes the jobs. The worker's commands are fenced: they must be refused
+// once another replica leads.
 func TestJobsUnderFaults(t *testing.T) {
 	skipWithoutNamespaces(t)
 	program := buildProbedJobs(t)
@@ -50,7 +53,7 @@ func TestJobsUnderFaults(t *testing.T) {
 	}
 	for _, fault := range faults {
 		fault()
-		q.awaitJobs()
+		q.awaitMoreJobs()
 	}
 	load.Stop()
 	q.checkHistories()
@@ -64,18 +67,19 @@ func TestJobsUnderFaults(t *testing.T) {
 }
 
 // buildProbedJobs builds examples/jobs with testdata/probe.go, which wraps its state machine and its worker. The probe
-// records the applied commands, and adds the routes /history, /worker and /mark.
+// records the applied commands, and adds three routes: /history returns those commands, /worker names the running
+// worker, and /mark proposes a command on behalf of a worker.
 func buildProbedJobs(t *testing.T) string {
 	files := readExample(t, "jobs")
 	probe, err := os.ReadFile("testdata/probe.go")
 	testutil.Must(t, err)
 	files["probe.go"] = string(probe)
-	for plain, probed := range map[string]string{"OpenDisk(config, db)": "OpenDisk(config, recordingStore{db})",
+	for original, replacement := range map[string]string{"OpenDisk(config, db)": "OpenDisk(config, recordingStore{db})",
 		"service{r, db}": "newProbe(service{r, db})"} {
-		if !strings.Contains(files["main.go"], plain) {
-			t.Fatalf("examples/jobs/main.go lacks %q", plain)
+		if !strings.Contains(files["main.go"], original) {
+			t.Fatalf("examples/jobs/main.go lacks %q", original)
 		}
-		files["main.go"] = strings.Replace(files["main.go"], plain, probed, 1)
+		files["main.go"] = strings.Replace(files["main.go"], original, replacement, 1)
 	}
 	return buildInExternalModule(t, files)
 }
@@ -118,7 +122,7 @@ func (q *faultyQueue) newCaller(i int) func(int) error {
 	}
 }
 
-func (q *faultyQueue) awaitJobs() {
+func (q *faultyQueue) awaitMoreJobs() {
 	want := q.count.Load() + 10
 	q.await("more jobs are acknowledged", func() bool { return q.count.Load() >= want })
 }
@@ -140,7 +144,7 @@ func (q *faultyQueue) killOne() {
 	name := q.anyMember()
 	q.t.Log("kill", name)
 	q.kill(name)
-	q.awaitJobs()
+	q.awaitMoreJobs()
 	q.start(name)
 }
 
@@ -162,7 +166,7 @@ func (q *faultyQueue) cutPower(names ...string) {
 	for _, name := range names {
 		q.disks[name].Slow(20 * time.Millisecond)
 	}
-	q.awaitJobs()
+	q.awaitMoreJobs()
 	for _, name := range names {
 		q.disks[name].Cut()
 	}
@@ -192,7 +196,7 @@ func (q *faultyQueue) pauseLeader() {
 	testutil.Must(q.t, q.processes[name].Signal(syscall.SIGSTOP, false))
 	q.awaitSuccessor(name, worker)
 	testutil.Must(q.t, q.processes[name].Signal(syscall.SIGCONT, false))
-	q.proposeLate(name, worker)
+	q.proposeAsReplacedWorker(name, worker)
 }
 
 func (q *faultyQueue) cutOffLeader() {
@@ -203,22 +207,23 @@ func (q *faultyQueue) cutOffLeader() {
 	}
 	q.awaitSuccessor(name, worker)
 	testutil.Must(q.t, q.network.Heal())
-	q.proposeLate(name, worker)
+	q.proposeAsReplacedWorker(name, worker)
 }
 
 // awaitSuccessor waits until another worker has replaced this one. It checks the history too, because an earlier leader
-// that gets no CPU may not know yet that its term has ended.
+// that gets no CPU may not know yet that it no longer leads.
 func (q *faultyQueue) awaitSuccessor(name, worker string) {
 	q.await(worker+" has a successor", func() bool {
 		next, _ := q.awaitLeader(otherMembers(name))
-		all := workers(q.history(next))
+		all := workerSequence(q.history(next))
 		return all[len(all)-1] != worker
 	})
 	q.replacedWorker = worker
 }
 
-// proposeLate sends a command as a replaced worker that has not noticed it yet. The command must be refused.
-func (q *faultyQueue) proposeLate(name, worker string) {
+// proposeAsReplacedWorker sends a command as a replaced worker that has not noticed it yet. The command must be
+// refused.
+func (q *faultyQueue) proposeAsReplacedWorker(name, worker string) {
 	if got := q.mustRequest(http.MethodPost, name, "/mark/"+worker); got != "refused" {
 		q.t.Errorf("a late command of %s was %s", worker, got)
 	}
@@ -261,7 +266,7 @@ func (q *faultyQueue) checkHistories() {
 		}
 		earlier = history
 	}
-	q.t.Logf("%d jobs, %d commands, %d leaders", len(acknowledged), len(earlier), len(workers(earlier)))
+	q.t.Logf("%d jobs, %d commands, %d leaders", len(acknowledged), len(earlier), len(workerSequence(earlier)))
 }
 
 // checkJobs returns an error unless each command was applied once, and each job was added once and finished once.
@@ -289,8 +294,8 @@ func checkJobs(history []entry, acknowledged map[string]uint64) error {
 	return nil
 }
 
-// workers returns the workers in the order of their commands, with consecutive repeats removed.
-func workers(history []entry) (names []string) {
+// workerSequence returns the workers in the order of their commands, with consecutive repeats removed.
+func workerSequence(history []entry) (names []string) {
 	for _, e := range history {
 		if e.Command.Worker != "" {
 			names = append(names, e.Command.Worker)
@@ -301,7 +306,7 @@ func workers(history []entry) (names []string) {
 
 // checkLeaders returns an error if a worker's command was applied after a command of its successor.
 func checkLeaders(history []entry) error {
-	names := workers(history)
+	names := workerSequence(history)
 	for i, name := range names {
 		if slices.Contains(names[:i], name) {
 			return fmt.Errorf("a command of %s was applied after %s had begun", name, names[i-1])

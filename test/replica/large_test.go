@@ -31,9 +31,10 @@ const (
 
 var largeMiB = flag.Int("large-mib", 4<<10, "MiB of payloads in the long form of TestJobsWithALargeState")
 
-// TestJobsWithALargeState fills three replicas, each in a cgroup of 512 MiB. It restarts them at a tenth of the size
-// and at the whole size, and rebuilds one under writes. It checks the times only with PAXOS_LONG. That run uses the
-// default settings for snapshots, and needs seven times the state's size on the disk.
+// TestJobsWithALargeState fills three replicas of the job queue in examples/jobs, each in a cgroup of 512 MiB. It
+// restarts them at a tenth of the size and at the whole size. It then wipes one, which must rebuild its state from a
+// snapshot under writes. It checks the times only with PAXOS_LONG. That run uses the default settings for snapshots,
+// and needs seven times the state's size on the disk.
 func TestJobsWithALargeState(t *testing.T) {
 	skipWithoutNamespaces(t)
 	program := buildInExternalModule(t, readExample(t, "jobs"))
@@ -48,17 +49,17 @@ func TestJobsWithALargeState(t *testing.T) {
 	var small time.Duration
 	if testutil.Long() {
 		q.timeout = 15 * time.Minute
-		q.step("fill a tenth", func() { q.fill(size / 10) })
-		q.step("restart", func() { small = q.medianRestart() })
+		q.measureStep("fill a tenth", func() { q.fill(size / 10) })
+		q.measureStep("restart", func() { small = q.medianRestart() })
 	}
-	q.step("fill", func() { q.fill(size) })
+	q.measureStep("fill", func() { q.fill(size) })
 	q.awaitTruncation()
-	q.step("restart", func() {
+	q.measureStep("restart", func() {
 		if large := q.medianRestart(); testutil.Long() && large > 2*small {
 			t.Errorf("a restart takes %v, and with a tenth of the state %v", large, small)
 		}
 	})
-	q.step("rebuild", q.rebuild)
+	q.measureStep("rebuild", q.rebuild)
 	q.kill(members...)
 	q.checkPayloads("m3")
 }
@@ -80,8 +81,8 @@ func (q *largeQueue) checkFreeDisk(need int) {
 	}
 }
 
-// step logs the time of a step, and the peak of a replica's anonymous memory, which the kernel cannot reclaim.
-func (q *largeQueue) step(what string, run func()) {
+// measureStep logs the time of a step, and the peak of a replica's anonymous memory, which the kernel cannot reclaim.
+func (q *largeQueue) measureStep(what string, run func()) {
 	ctx, stop := context.WithCancel(q.ctx)
 	defer stop()
 	begun, peak := time.Now(), make(chan float64, 1)
@@ -108,7 +109,7 @@ func (q *largeQueue) fill(size int) {
 	q.ids = append(q.ids, make([]uint64, size/payloadBytes-first)...)
 	for n := first; n < len(q.ids) && ctx.Err() == nil; n++ {
 		callers.Go(func() error {
-			j, err := q.add("", largePayload(n), members[n%len(members)]) // no key: it costs a hash
+			j, err := q.add("", largePayload(n), members[n%len(members)]) // no idempotency key: it is slow
 			q.ids[n] = j.ID
 			return err
 		})
@@ -165,7 +166,7 @@ func (q *largeQueue) rebuild() {
 	q.t.Logf("%v transfers; %d writes meanwhile: median %v, longest %v",
 		q.metric("m3", "paxos_snapshots_taken_total"), len(writes), writes[len(writes)/2], slices.Max(writes))
 	if testutil.Long() && slices.Max(writes) > 10*time.Second {
-		q.t.Error("the writes did not go on")
+		q.t.Error("a write took more than 10 s during the rebuild")
 	}
 	q.mustRequest(http.MethodGet, "m3", fmt.Sprint("/jobs/", last.ID))
 }

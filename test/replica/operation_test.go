@@ -17,7 +17,8 @@ import (
 	"paxos/test/support/testutil"
 )
 
-// TestCounter runs the commands of docs/guides/replica.md against counters with TLS.
+// TestCounter runs the commands of docs/guides/replica.md against three replicas of examples/counter, with TLS. Each
+// c.ctl call takes a text that the output must contain, and then paxosctl's arguments.
 func TestCounter(t *testing.T) {
 	if err := netns.Possible(); err != nil {
 		t.Skip(err)
@@ -51,7 +52,7 @@ func TestCounter(t *testing.T) {
 	c.kill("m3")
 	c.kill("m2")
 	if count, err := c.call(http.MethodPost, countURL("m4")); count != "6" {
-		t.Fatalf("m1 and m4 count %q: %v", count, err)
+		t.Fatalf("an increment with only m1 and m4 running returns %q, %v; want 6", count, err)
 	}
 
 	c.ctl("counter.backup  6 ", "backup", "counter.backup")

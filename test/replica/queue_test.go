@@ -24,7 +24,8 @@ import (
 	"paxos/test/support/testutil"
 )
 
-// jobQueue is three processes of examples/jobs. The test fails if one exits by itself.
+// jobQueue is three replicas of the job queue in examples/jobs, each a process in its own network namespace. The test
+// fails if one exits by itself.
 type jobQueue struct {
 	t         *testing.T
 	ctx       context.Context // ends with the test, or when a process has ended by itself
