@@ -15,7 +15,7 @@ import (
 )
 
 // scriptWithFakeService starts a fake client service that serves the answers in order, and then repeats the last one.
-// It returns a script that uses this service.
+// It returns a call of scripts/paxos-client.sh that uses this service.
 func scriptWithFakeService(t *testing.T, answers ...http.HandlerFunc) script {
 	t.Helper()
 	skipWithoutBash(t)
@@ -54,7 +54,9 @@ func dropConnection(w http.ResponseWriter, _ *http.Request) {
 const appliedBody = `{"slot":"7","position":3,"session":"00000000000000aa","sequence":"1","status":"applied",` +
 	`"outcome":"/outcome/x","client":"client1"}`
 
-// The script must report a send as unknown unless the answer proves that it was applied or refused.
+// The script must report a send as unknown unless the answer proves that it was applied or refused. Its exit codes are
+// 0 for applied, 2 for a bad request, 4 for a conflict, 5 for not applied and 6 for unknown. "--lang pt" selects
+// Portuguese.
 func TestSendReportsAppliedRefusedOrUnknown(t *testing.T) {
 	t.Parallel()
 	for name, c := range map[string]struct {
@@ -113,13 +115,16 @@ func TestUnknownOutcomeSurvivesALaterRefusal(t *testing.T) {
 		}
 	}
 	s := scriptWithFakeService(t, recordKey(unknown), recordKey(respondWithProblem("not-applied", 503)),
+		// The menu's input: send (2) the value v, retry (r), ask for the outcome (o), retry, quit (q).
 		respondWith(200, `{"status":"not-seen","position":0}`), recordKey(respondWith(200, appliedBody)))
 	s.stdin = "2\nv\nr\no\nr\nq\n"
-	s.run(t).want(t, 0, "UNKNOWN", "the outcome of an earlier one is still unknown", "not seen so far", "Applied at slot 7, position 3.")
+	s.run(t).want(t, 0, "UNKNOWN", "the outcome of an earlier one is still unknown", "not seen so far",
+		"Applied at slot 7, position 3.")
 	if len(keys) != 3 || len(keys[0]) < 32 || keys[0] != keys[1] || keys[1] != keys[2] {
-		t.Errorf("the keys were %q", keys)
+		t.Errorf("the idempotency keys are %q, want the same long key three times", keys)
 	}
 	s = scriptWithFakeService(t, unknown, respondWith(200, `{"status":"burnt","position":0}`))
+	// Here the user burns (b) the unknown write instead.
 	s.stdin = "2\nv\nb\n\nq\n"
 	s.run(t).want(t, 0, "ruled out")
 }

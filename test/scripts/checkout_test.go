@@ -10,6 +10,8 @@ import (
 	"paxos/test/support/testutil"
 )
 
+// .gitattributes must fix the line ends of every file, so that a user's core.autocrlf setting cannot change them: LF
+// for sources, and no conversion for testdata.
 func TestCheckoutKeepsLineEndsWhateverAutocrlfSays(t *testing.T) {
 	testutil.DependOn(t, "../../.gitattributes")
 	list, err := exec.Command("git", "-C", repository, "ls-files", "--eol").Output()

@@ -25,9 +25,12 @@ import (
 // hostileValues lists values that must arrive byte for byte, and must be printed so that a terminal does not interpret
 // them.
 var hostileValues = []string{
-	"", " ", "teste123", "it's", `"quoted"`, `back\slash`, `\`, `\\"`, `\n`, "two\nlines\n", "\ttab\r\n", "\x01\x1b[31mred\x1b[0m\x7f",
-	"é ü 漢字 😀 e\u0301", "\u009b31m", "right \u202e left", "\u2028\ufeff\ufffd", "$(touch pwned)", "`touch pwned`", "$HOME ${PATH} $$", "a;touch pwned;b|c&d>e",
-	"*", "~", "[a-z]*?", "%s %d %n", "& &amp; \\&", "-n", "--help", "--", "-", "@/etc/passwd", `{"value":"x"}`, `","key":"k","x":"`, "null", "0", "!!", "#",
+	"", " ", "teste123", "it's", `"quoted"`, `back\slash`, `\`, `\\"`, `\n`, "two\nlines\n", "\ttab\r\n",
+	"\x01\x1b[31mred\x1b[0m\x7f",
+	"é ü 漢字 😀 e\u0301", "\u009b31m", "right \u202e left", "\u2028\ufeff\ufffd", "$(touch pwned)", "`touch pwned`",
+	"$HOME ${PATH} $$", "a;touch pwned;b|c&d>e",
+	"*", "~", "[a-z]*?", "%s %d %n", "& &amp; \\&", "-n", "--help", "--", "-", "@/etc/passwd", `{"value":"x"}`,
+	`","key":"k","x":"`, "null", "0", "!!", "#",
 	strings.Repeat(`"\`+"\n", 3000), strings.Repeat("é", 50000),
 }
 
@@ -85,6 +88,8 @@ func TestBadValues(t *testing.T) {
 	s.run(t, "--stdin", "send").want(t, 2, "at most 1048576 are allowed")
 }
 
+// Each case is a wrong command line, which must exit with code 2, and a part of its message. A command can be given by
+// its name or by its number in the menu.
 func TestUsage(t *testing.T) {
 	t.Parallel()
 	s := script{name: "paxos-client.sh", env: clusterEnv(sharedCluster(t))}
@@ -92,8 +97,10 @@ func TestUsage(t *testing.T) {
 		args []string
 		want string
 	}{
-		{[]string{"nonsense"}, `"nonsense"`}, {[]string{"14"}, `"14"`}, {[]string{""}, `""`}, {[]string{"\x1b[31m"}, `\u001b[31m`},
-		{[]string{"put"}, "a key and a value"}, {[]string{"9", "k", "v", "x"}, `"x"`}, {[]string{"--stdin", "put"}, "a key"}, {[]string{"get"}, "a key"},
+		{[]string{"nonsense"}, `"nonsense"`}, {[]string{"14"}, `"14"`}, {[]string{""}, `""`},
+		{[]string{"\x1b[31m"}, `\u001b[31m`},
+		{[]string{"put"}, "a key and a value"}, {[]string{"9", "k", "v", "x"}, `"x"`},
+		{[]string{"--stdin", "put"}, "a key"}, {[]string{"get"}, "a key"},
 		{[]string{"put", "", "v"}, "empty"},
 		{[]string{"--consistency", "x", "get", "k"}, "linearizable"},
 		{[]string{"--consistency", "bounded", "--max-age", "1y", "get", "k"}, "--max-age"},
@@ -101,8 +108,10 @@ func TestUsage(t *testing.T) {
 		{[]string{"send", "-x"}, `"-x"`}, {[]string{"--client"}, "--client"},
 		{[]string{"--client", "$(id)", "5"}, "client1 client2"},
 		{[]string{"--proposer", "x[$(id)]", "7", "v"}, "no node"},
-		{[]string{"--slot", "-1", "read"}, "--slot"}, {[]string{"--from", "a", "read"}, "--from"}, {[]string{"--limit", "1x", "read"}, "--limit"},
-		{[]string{"--timeout", "1h", "send", "x"}, "--timeout"}, {[]string{"read", "x"}, `"x"`}, {[]string{"--lang", "../x", "read"}, "../x"},
+		{[]string{"--slot", "-1", "read"}, "--slot"}, {[]string{"--from", "a", "read"}, "--from"},
+		{[]string{"--limit", "1x", "read"}, "--limit"},
+		{[]string{"--timeout", "1h", "send", "x"}, "--timeout"}, {[]string{"read", "x"}, `"x"`},
+		{[]string{"--lang", "../x", "read"}, "../x"},
 	} {
 		s.run(t, c.args...).want(t, 2, c.want)
 	}
@@ -183,6 +192,8 @@ func sendValues(t *testing.T, c *local.Cluster, s script, name string, n int) {
 	readSlot(t, c, strings.TrimSuffix(last, ","))
 }
 
+// TestMenu types into the script's interactive menu, first invalid choices and then each item. Items are chosen by
+// number: 1 selects a client service, 2 sends a value, 3 reads, 7 proposes directly, and q quits.
 func TestMenu(t *testing.T) {
 	t.Parallel()
 	c := sharedCluster(t)
@@ -192,10 +203,12 @@ func TestMenu(t *testing.T) {
 		"", "x", "$(touch pwned)", "é", "-1", "99999999999999999999", strings.Repeat("z", 100000), "\x1b[2J", "2 3",
 		"1", "client2", "1", "nobody", "1", "2", "1", "", "1", "a[$(touch pwned)]", "1", "08",
 		"2", `menu "value" $(touch pwned) \n é`, "2", "", "n", "2", "", "y", "2", "\xff",
-		"3", "q", "4", "5", "6", "7", "", "menu direct", "7", "9", "7", "proposer1", "menu at one", "n", "8", "q", "2", "never read",
+		"3", "q", "4", "5", "6", "7", "", "menu direct", "7", "9", "7", "proposer1", "menu at one", "n", "8", "q", "2",
+		"never read",
 	}, "\n")
 	got := s.run(t)
-	got.want(t, 0, "Selected client: client2", `no client "nobody"; there are: client1 client2`, "Nothing was sent.", "must be UTF-8",
+	got.want(t, 0, "Selected client: client2", `no client "nobody"; there are: client1 client2`, "Nothing was sent.",
+		"must be UTF-8",
 		"Chosen at slot", `there is no proposer "9"`, "10 of 10 nodes answer", "Bye.")
 	if n := strings.Count(got.out, "Applied at slot"); n != 2 {
 		t.Errorf("%d values were sent, want 2\n%s", n, got.out)

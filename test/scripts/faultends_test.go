@@ -14,7 +14,9 @@ import (
 	"time"
 )
 
-// The script must scale the acceptors up again even if its terminal is closed, or the reader of its output exits.
+// scripts/fault-test.sh runs drills: it injects a fault into a Kubernetes cluster, for example by scaling acceptors to
+// zero, and then repairs it. The script must scale the acceptors up again even if its terminal is closed, or the reader
+// of its output exits. An exit code of 128+n means that signal n ended it.
 func TestFaultTestRepairsTheClusterWithoutATerminal(t *testing.T) {
 	t.Parallel()
 	// A child inherits ignored signals, so under nohup the script would never get SIGHUP. Handling the signal here
@@ -97,13 +99,16 @@ func TestFaultTestRetriesScalingAndKeepsItsResults(t *testing.T) {
 	k.scaleUpFailures["acceptor1"] = 3
 	dir := filepath.Join(t.TempDir(), "kept")
 	s := script{name: "fault-test.sh", env: k.env()}
-	s.run(t, "--seconds", "1", "--writers", "2", "--keep", dir, "acceptor").want(t, 1, "acceptor1 could not be scaled back", "acceptor: FAILED in ", "VERDICT: FAIL: 0 things are wrong with the history, 2 with the drills")
+	s.run(t, "--seconds", "1", "--writers", "2", "--keep", dir, "acceptor").want(t, 1,
+		"acceptor1 could not be scaled back", "acceptor: FAILED in ",
+		"VERDICT: FAIL: 0 things are wrong with the history, 2 with the drills")
 	if k.scaledToZero["acceptor1"] || k.scaleUpFailures["acceptor1"] != 0 {
 		t.Error("acceptor1 was left at zero")
 	}
 	awaitLeader(t, c)
 	check := s.run(t, "--check", dir)
-	check.want(t, 1, "  acceptor: FAILED: kubectl refused", "  -: FAILED: not everything could be scaled back", "VERDICT: FAIL: 0 things are wrong with the history, 2 with the drills")
+	check.want(t, 1, "  acceptor: FAILED: kubectl refused", "  -: FAILED: not everything could be scaled back",
+		"VERDICT: FAIL: 0 things are wrong with the history, 2 with the drills")
 	k.checkKubectlExited(t)
 }
 

@@ -16,8 +16,8 @@ import (
 	"paxos/test/support/testutil"
 )
 
-// Without enough acceptors, a send is refused or unknown, and the script says why. Once the acceptors are back, the
-// menu offers to settle the outcome.
+// Without enough acceptors, a send is refused (exit code 5) or unknown (6), and the script says why. Once the acceptors
+// are back, a resend under the same idempotency key applies the value exactly once.
 func TestNoQuorum(t *testing.T) {
 	t.Parallel()
 	c := newPrivateCluster(t)
@@ -27,9 +27,9 @@ func TestNoQuorum(t *testing.T) {
 	s := script{name: "paxos-client.sh", env: clusterEnv(c)}
 	got := s.run(t, "--key", "torn", "--timeout", "1", "send", "torn")
 	if got.code != 5 && got.code != 6 {
-		t.Errorf("%+v", got)
+		t.Errorf("a send without a quorum: %+v, want exit code 5 or 6", got)
 	}
-	// By now the leader has noticed.
+	// By now the leader has noticed that it has no quorum.
 	s.run(t, "--timeout", "1", "send", "refused").want(t, 5, "Not applied: ")
 	s.run(t, "leader").want(t, 5, "No leader was found")
 	s.run(t, "system").want(t, 5, "silent", "8 of 10 nodes answer")
@@ -41,22 +41,23 @@ func TestNoQuorum(t *testing.T) {
 	s.run(t, "--key", "torn", "--timeout", "10", "send", "torn").want(t, 0, "Applied at slot")
 	all := s.run(t, "read")
 	if n := strings.Count(all.out, " torn\n"); n != 1 {
-		t.Errorf("the value is there %d times", n)
+		t.Errorf("the resent value is in the log %d times, want once", n)
 	}
 	if strings.Contains(all.out, " refused\n") {
-		t.Error("a value is there that was refused as not applied")
+		t.Error("the log has a value that was refused as not applied")
 	}
 }
 
+// monitor.sh prints the nodes' events. Its flags select roles, and it hides routine events unless --verbose is set.
 func TestMonitorRoles(t *testing.T) {
 	t.Parallel()
 	c := newPrivateCluster(t)
 	// Each value takes a slot of its own, so that the nodes record thousands of events.
-	users, err := client.New([]string{c.Of(paxos.ClientRole)[0].Address})
+	store, err := client.New([]string{c.Of(paxos.ClientRole)[0].Address})
 	testutil.Must(t, err)
-	defer users.Close()
+	defer store.Close()
 	for range 300 {
-		_, err := users.Send(t.Context(), "watched")
+		_, err := store.Send(t.Context(), "watched")
 		testutil.Must(t, err)
 	}
 	s := script{name: "monitor.sh", env: clusterEnv(c)}
@@ -67,7 +68,7 @@ func TestMonitorRoles(t *testing.T) {
 	}
 	for _, noise := range []string{" notify ", " propose ", " campaign ", " state "} {
 		if strings.Contains(all.out, noise) {
-			t.Errorf("%q is noise\n%s", noise, all.out)
+			t.Errorf("the routine event %q is shown without --verbose\n%s", noise, all.out)
 		}
 	}
 	s.run(t, "--no-follow", "--verbose", "--clients", "--last", "9999").
@@ -75,14 +76,16 @@ func TestMonitorRoles(t *testing.T) {
 	only := s.run(t, "--no-follow", "--acceptors", "--learners", "--last", "3")
 	only.want(t, 0)
 	for line := range strings.Lines(only.out) {
-		if node := strings.Fields(line)[1]; !strings.HasPrefix(node, "acceptor") && !strings.HasPrefix(node, "learner") {
-			t.Errorf("%q", line)
+		if node := strings.Fields(line)[1]; !strings.HasPrefix(node, "acceptor") &&
+			!strings.HasPrefix(node, "learner") {
+			t.Errorf("an event of a role that was not selected: %q", line)
 		}
 	}
 	if n := strings.Count(only.out, "\n"); n != 15 {
 		t.Errorf("%d events of five nodes with --last 3\n%s", n, only.out)
 	}
-	for _, bad := range [][]string{{"--interval", "0"}, {"--interval", "x"}, {"--interval"}, {"x"}, {"--nodes"}, {"--last", "-1"}} {
+	for _, bad := range [][]string{{"--interval", "0"}, {"--interval", "x"}, {"--interval"}, {"x"}, {"--nodes"},
+		{"--last", "-1"}} {
 		s.run(t, bad...).want(t, 2, "see --help")
 	}
 	s.run(t, "--help").want(t, 0, "prepare,promise")
@@ -100,37 +103,37 @@ type monitorProcess struct {
 
 func startMonitor(t *testing.T, env []string, args ...string) *monitorProcess {
 	t.Helper()
-	w := &monitorProcess{t: t, changed: make(chan struct{}, 1), ended: make(chan struct{})}
-	w.cmd = script{name: "monitor.sh", env: env}.command(t, args...)
-	out, err := w.cmd.StdoutPipe()
+	monitor := &monitorProcess{t: t, changed: make(chan struct{}, 1), ended: make(chan struct{})}
+	monitor.cmd = script{name: "monitor.sh", env: env}.command(t, args...)
+	out, err := monitor.cmd.StdoutPipe()
 	if err != nil {
 		t.Fatal(err)
 	}
-	w.cmd.Stderr = w.cmd.Stdout
-	if err := w.cmd.Start(); err != nil {
+	monitor.cmd.Stderr = monitor.cmd.Stdout
+	if err := monitor.cmd.Start(); err != nil {
 		t.Fatal(err)
 	}
 	go func() {
-		defer close(w.ended)
+		defer close(monitor.ended)
 		for s := bufio.NewScanner(out); s.Scan(); {
-			w.mu.Lock()
-			w.lines = append(w.lines, s.Text())
-			w.mu.Unlock()
+			monitor.mu.Lock()
+			monitor.lines = append(monitor.lines, s.Text())
+			monitor.mu.Unlock()
 			select {
-			case w.changed <- struct{}{}:
+			case monitor.changed <- struct{}{}:
 			default:
 			}
 		}
 	}()
-	return w
+	return monitor
 }
 
 // count returns the number of lines that contain all these words.
-func (w *monitorProcess) count(words ...string) (n int) {
-	w.mu.Lock()
-	defer w.mu.Unlock()
+func (monitor *monitorProcess) count(words ...string) (n int) {
+	monitor.mu.Lock()
+	defer monitor.mu.Unlock()
 next:
-	for _, l := range w.lines {
+	for _, l := range monitor.lines {
 		for _, word := range words {
 			if !strings.Contains(l+" ", word) {
 				continue next
@@ -141,24 +144,24 @@ next:
 	return n
 }
 
-func (w *monitorProcess) await(words ...string) {
-	w.t.Helper()
+func (monitor *monitorProcess) await(words ...string) {
+	monitor.t.Helper()
 	deadline := time.After(testutil.Patience)
-	for w.count(words...) == 0 {
+	for monitor.count(words...) == 0 {
 		select {
-		case <-w.changed:
-		case <-w.ended:
-			w.t.Fatalf("the monitor ended before a line had %q:\n%s", words, w.text())
+		case <-monitor.changed:
+		case <-monitor.ended:
+			monitor.t.Fatalf("the monitor ended before a line had %q:\n%s", words, monitor.text())
 		case <-deadline:
-			w.t.Fatalf("no line has %q:\n%s", words, w.text())
+			monitor.t.Fatalf("no line has %q:\n%s", words, monitor.text())
 		}
 	}
 }
 
-func (w *monitorProcess) text() string {
-	w.mu.Lock()
-	defer w.mu.Unlock()
-	return strings.Join(w.lines, "\n")
+func (monitor *monitorProcess) text() string {
+	monitor.mu.Lock()
+	defer monitor.mu.Unlock()
+	return strings.Join(monitor.lines, "\n")
 }
 
 // The monitor misses no event when a node stops and restarts, and shows each of a learner's events once. An acceptor
@@ -173,52 +176,52 @@ func TestMonitorFollows(t *testing.T) {
 		got.want(t, 0)
 		return "slot=" + strings.TrimSuffix(strings.Fields(got.out)[3], ",") + " "
 	}
-	w := startMonitor(t, clusterEnv(c), "--interval", "0.2", "--acceptors", "--learners", "--last", "1")
-	w.await(" acceptor1 ")
+	monitor := startMonitor(t, clusterEnv(c), "--interval", "0.2", "--acceptors", "--learners", "--last", "1")
+	monitor.await(" acceptor1 ")
 	slots := []string{send("a"), send("b"), send("c")}
-	w.await("acceptor1", " accepted ", slots[2])
+	monitor.await("acceptor1", " accepted ", slots[2])
 	if err := c.Kill("acceptor1"); err != nil {
 		t.Fatal(err)
 	}
-	w.await("acceptor1 does not answer")
+	monitor.await("acceptor1 does not answer")
 	slots = append(slots, send("d"))
 	if err := c.Start("acceptor1"); err != nil {
 		t.Fatal(err)
 	}
-	w.await("acceptor1 has restarted")
+	monitor.await("acceptor1 has restarted")
 	awaitLeader(t, c)
 	slots = append(slots, send("e"), send("f"))
-	w.await("acceptor1", " accepted ", slots[5])
-	w.await("learner1", " applied ", slots[5])
-	w.await("learner2", " applied ", slots[5])
+	monitor.await("acceptor1", " accepted ", slots[5])
+	monitor.await("learner1", " applied ", slots[5])
+	monitor.await("learner2", " applied ", slots[5])
 	for _, slot := range slots {
 		for _, node := range []string{" learner1 ", " learner2 "} {
-			if n := w.count(node, " applied ", slot); n != 1 {
+			if n := monitor.count(node, " applied ", slot); n != 1 {
 				t.Errorf("%s applied %s: shown %d times", node, slot, n)
 			}
 		}
 	}
 	for _, slot := range append(slots[:3:3], slots[4:]...) {
-		if w.count(" acceptor1 ", " accepted ", slot) == 0 {
+		if monitor.count(" acceptor1 ", " accepted ", slot) == 0 {
 			t.Errorf("acceptor1 accepted %s: not shown", slot)
 		}
 	}
-	if n := w.count("does not answer"); n != 1 {
-		t.Errorf("does not answer: said %d times", n)
+	if n := monitor.count("does not answer"); n != 1 {
+		t.Errorf("the monitor printed \"does not answer\" %d times, want once", n)
 	}
-	interruptMonitor(t, w)
+	interruptMonitor(t, monitor)
 }
 
 // interruptMonitor ends a monitor as Ctrl-C does.
-func interruptMonitor(t *testing.T, w *monitorProcess) {
+func interruptMonitor(t *testing.T, monitor *monitorProcess) {
 	t.Helper()
 	began := time.Now()
-	if err := w.cmd.Process.Signal(syscall.SIGINT); err != nil {
+	if err := monitor.cmd.Process.Signal(syscall.SIGINT); err != nil {
 		t.Fatal(err)
 	}
-	<-w.ended
-	_ = w.cmd.Wait()
-	if code := w.cmd.ProcessState.ExitCode(); code != 130 || time.Since(began) > 5*time.Second {
-		t.Errorf("exit code %d after %v", code, time.Since(began))
+	<-monitor.ended
+	_ = monitor.cmd.Wait()
+	if code := monitor.cmd.ProcessState.ExitCode(); code != 130 || time.Since(began) > 5*time.Second {
+		t.Errorf("exit code %d after %v, want 130 within 5s", code, time.Since(began))
 	}
 }

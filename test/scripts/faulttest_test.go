@@ -14,8 +14,9 @@ import (
 	"paxos/paxos"
 )
 
-// TestFaultTest runs the drills of scripts/fault-test.sh against the fake Kubernetes. It then removes an acknowledged
-// write from the saved results, and --check must detect that.
+// TestFaultTest runs scripts/fault-test.sh against a fake Kubernetes. The script runs drills: each injects one fault,
+// such as scaling an acceptor to zero, while writers run. The test then removes an acknowledged write from the saved
+// results, and --check must detect that.
 func TestFaultTest(t *testing.T) {
 	t.Parallel()
 	c := newPrivateCluster(t)
@@ -24,12 +25,14 @@ func TestFaultTest(t *testing.T) {
 	s := script{name: "fault-test.sh", env: k.env()}
 	got := s.run(t, "--seconds", "1", "--keep", dir)
 	t.Log(got.out)
-	got.want(t, 0, "acceptor: ok in ", "quorum: ok in ", "acceptors: ok in ", "all: ok in ", "leader: ok in ", "longest pause without a successful write",
+	got.want(t, 0, "acceptor: ok in ", "quorum: ok in ", "acceptors: ok in ", "all: ok in ", "leader: ok in ",
+		"longest pause without a successful write",
 		"recovered: a write succeeds", "VERDICT: PASS: ")
 	// A busy machine is slow, so the script reports an exceeded time bound, but does not fail.
-	for _, bound := range []string{`takes part again, .* 10 s`, `is answered with HTTP status 50[34] \(.+\): .* 2 s`, `a new leader, proposer\d: .* 3 s`, `after the pods were ready: .* 10 s`} {
+	for _, bound := range []string{`takes part again, .* 10 s`, `is answered with HTTP status 50[34] \(.+\): .* 2 s`,
+		`a new leader, proposer\d: .* 3 s`, `after the pods were ready: .* 10 s`} {
 		if !regexp.MustCompile(bound).MatchString(got.out) {
-			t.Errorf("no bound like %s", bound)
+			t.Errorf("the output has no time bound that matches %s", bound)
 		}
 	}
 	k.checkKubectlExited(t)
@@ -82,6 +85,7 @@ func TestFaultTestSeesFaults(t *testing.T) {
 	c := newPrivateCluster(t)
 	k := newFakeKubernetes(t, c)
 	s := script{name: "fault-test.sh", env: k.env()}
+	// Scaling acceptor1 down also stops acceptor2, so the drill that removes one acceptor loses the quorum.
 	k.linkedNodes = map[paxos.NodeID]paxos.NodeID{"acceptor1": "acceptor2"}
 	got := s.run(t, "--seconds", "2", "--writers", "2", "acceptor")
 	got.want(t, 1, " writes did not succeed", "acceptor: FAILED in ",
@@ -89,7 +93,8 @@ func TestFaultTestSeesFaults(t *testing.T) {
 	// Now nodes keep running when scaled to zero, so writes succeed during the quorum drill. Pods also restart.
 	k.linkedNodes, k.restartsPods = nil, true
 	k.ignoresScaling = true
-	s.run(t, "--seconds", "1", "--writers", "2", "quorum").want(t, 1, "acknowledged without a quorum", "was restarted", "quorum: FAILED in ", "VERDICT: FAIL: 0 things")
+	s.run(t, "--seconds", "1", "--writers", "2", "quorum").want(t, 1, "acknowledged without a quorum", "was restarted",
+		"quorum: FAILED in ", "VERDICT: FAIL: 0 things")
 	k.checkKubectlExited(t)
 }
 
@@ -101,7 +106,8 @@ func TestFaultTestRefuses(t *testing.T) {
 	k := newFakeKubernetes(t, c)
 	s := script{name: "fault-test.sh", env: k.env()}
 	s.run(t, "--help").want(t, 0, "VERDICT: FAIL")
-	for _, bad := range [][]string{{"nonsense"}, {"--seconds", "x"}, {"--writers", "0"}, {"--keep", ""}, {"--check", "/nonexistent"}, {"--what"}} {
+	for _, bad := range [][]string{{"nonsense"}, {"--seconds", "x"}, {"--writers", "0"}, {"--keep", ""},
+		{"--check", "/nonexistent"}, {"--what"}} {
 		s.run(t, bad...).want(t, 2)
 	}
 	s.run(t, "--context", "nowhere").want(t, 5, "nowhere")
@@ -128,7 +134,7 @@ func TestFaultTestRefuses(t *testing.T) {
 		t.Errorf("%v: %s", err, out.String())
 	}
 	if !k.wasCalled(t, "scale --replicas=1 deployment/acceptor1") || k.scaledToZero["acceptor1"] {
-		t.Errorf("acceptor1 was not put back: %s", out.String())
+		t.Errorf("acceptor1 was not scaled up again: %s", out.String())
 	}
 	k.checkKubectlExited(t)
 }

@@ -70,6 +70,7 @@ func (k *fakeKubernetes) env(more ...string) []string {
 	return append([]string{"PATH=" + k.bin + ":" + os.Getenv("PATH")}, more...)
 }
 
+// kubectl serves the stub of kubectl, which posts its arguments, one on each line.
 func (k *fakeKubernetes) kubectl(w http.ResponseWriter, r *http.Request) {
 	body, err := io.ReadAll(r.Body)
 	if err != nil {
@@ -101,11 +102,11 @@ func (k *fakeKubernetes) kubectl(w http.ResponseWriter, r *http.Request) {
 		{"/readyz", func(http.ResponseWriter, []string) {}},
 		{"get services", func(w http.ResponseWriter, _ []string) { _, _ = io.WriteString(w, "service/client1") }},
 		{"get deployments,statefulsets", func(http.ResponseWriter, []string) {}},
-		{"get deployments", k.deployments},
-		{"get pods", k.pods},
+		{"get deployments", k.listDeployments},
+		{"get pods", k.listPods},
 		{" scale ", k.scale},
-		{"delete pod", k.delete},
-		{"logs ", k.logs},
+		{"delete pod", k.deletePod},
+		{"logs ", k.printLogs},
 	}
 	for _, a := range answers {
 		if strings.Contains(strings.Join(args, " "), a.words) {
@@ -124,28 +125,28 @@ func (k *fakeKubernetes) replicas(name string) int {
 	return 1
 }
 
-func (k *fakeKubernetes) pod(name string) string {
+func (k *fakeKubernetes) podName(name string) string {
 	return fmt.Sprintf("%s-abc-%d", name, k.podGeneration[name])
 }
 
-func (k *fakeKubernetes) deployments(w http.ResponseWriter, _ []string) {
+func (k *fakeKubernetes) listDeployments(w http.ResponseWriter, _ []string) {
 	for _, n := range k.nodes.Nodes() {
 		_, _ = fmt.Fprintf(w, "%s %d\n", n.ID, k.replicas(string(n.ID)))
 	}
 }
 
-func (k *fakeKubernetes) pods(w http.ResponseWriter, args []string) {
+func (k *fakeKubernetes) listPods(w http.ResponseWriter, args []string) {
 	logs := !strings.Contains(args[len(args)-1], "Ready")
 	for _, n := range k.nodes.Nodes() {
 		switch name := string(n.ID); {
 		case k.scaledToZero[name]:
 		case logs:
 			if strings.Contains(strings.Join(args, " "), string(n.Role)) {
-				_, _ = fmt.Fprintf(w, "%s 0\n", k.pod(name))
+				_, _ = fmt.Fprintf(w, "%s 0\n", k.podName(name))
 			}
 		default:
 			ready := map[bool]string{true: "False", false: "True"}[k.unready[name]]
-			_, _ = fmt.Fprintf(w, "%s %s %s %d\n", name, k.pod(name), ready, k.restarts)
+			_, _ = fmt.Fprintf(w, "%s %s %s %d\n", name, k.podName(name), ready, k.restarts)
 		}
 	}
 }
@@ -172,22 +173,22 @@ func (k *fakeKubernetes) scale(w http.ResponseWriter, args []string) {
 	if k.restartsPods {
 		k.restarts++
 	}
-	act := k.nodes.Start
+	startOrKill := k.nodes.Start
 	if slices.Contains(args, "--replicas=0") {
-		act = k.nodes.Kill
+		startOrKill = k.nodes.Kill
 	}
 	if k.ignoresScaling {
 		return
 	}
-	if err := act(names...); err != nil {
+	if err := startOrKill(names...); err != nil {
 		k.t.Error(err)
 	}
 }
 
-func (k *fakeKubernetes) delete(_ http.ResponseWriter, args []string) {
+func (k *fakeKubernetes) deletePod(_ http.ResponseWriter, args []string) {
 	pod := args[slices.Index(args, "pod")+1]
 	name, _, _ := strings.Cut(pod, "-")
-	if pod != k.pod(name) {
+	if pod != k.podName(name) {
 		k.t.Errorf("no pod %s", pod)
 		return
 	}
@@ -200,7 +201,7 @@ func (k *fakeKubernetes) delete(_ http.ResponseWriter, args []string) {
 	}
 }
 
-func (k *fakeKubernetes) logs(w http.ResponseWriter, args []string) {
+func (k *fakeKubernetes) printLogs(w http.ResponseWriter, args []string) {
 	pod := args[len(args)-1]
 	_, _ = fmt.Fprintf(w, "[pod/%s/acceptor] 2026-01-02T03:04:05.6Z level=info msg=\"\x1b[31mlog of %s\"", pod, pod)
 }

@@ -13,11 +13,13 @@ import (
 	"paxos/paxos"
 )
 
-func TestKubernetesOrAddresses(t *testing.T) {
+// The environment and the flags decide whether a script uses Kubernetes or connects to addresses. Each case has the
+// exit code and a text that the output must contain.
+func TestScriptsChooseKubernetesOrAddresses(t *testing.T) {
 	t.Parallel()
 	c := sharedCluster(t)
 	k := newFakeKubernetes(t, c)
-	kube, other := "Kubernetes: context kind-paxos", "client2"
+	usesKubernetes, usesAddresses := "Kubernetes: context kind-paxos", "client2"
 	data, endpoints := "PAXOS_DATA="+c.Dir(), "PAXOS_ENDPOINTS="+c.Of(paxos.ClientRole)[0].Address
 	for _, c := range []struct {
 		env  []string
@@ -25,13 +27,13 @@ func TestKubernetesOrAddresses(t *testing.T) {
 		code int
 		want string
 	}{
-		{nil, nil, 0, kube},
-		{[]string{data}, nil, 0, other},
+		{nil, nil, 0, usesKubernetes},
+		{[]string{data}, nil, 0, usesAddresses},
 		{[]string{data, "PAXOS_CONTEXT=kind-paxos"}, nil, 2, "cannot be combined"},
-		{[]string{endpoints, "PAXOS_CONTEXT=kind-paxos"}, nil, 0, other},
-		{append(clusterEnv(c), "PAXOS_CONTEXT=kind-paxos"), nil, 0, other},
-		{clusterEnv(c), []string{"--kube"}, 0, kube},
-		{clusterEnv(c), []string{"--via", "forward"}, 0, kube},
+		{[]string{endpoints, "PAXOS_CONTEXT=kind-paxos"}, nil, 0, usesAddresses},
+		{append(clusterEnv(c), "PAXOS_CONTEXT=kind-paxos"), nil, 0, usesAddresses},
+		{clusterEnv(c), []string{"--kube"}, 0, usesKubernetes},
+		{clusterEnv(c), []string{"--via", "forward"}, 0, usesKubernetes},
 		{[]string{data + "x"}, nil, 3, "there is no local cluster in"},
 		{[]string{"PAXOS_ENDPOINTS="}, nil, 2, "PAXOS_ENDPOINTS is empty"},
 		{[]string{"PAXOS_ENDPOINT=x"}, nil, 2, "may name another cluster"},
@@ -46,7 +48,7 @@ func TestKubernetesOrAddresses(t *testing.T) {
 			"monitor.sh":      {"--no-follow", "--verbose", "--last=1"},
 		} {
 			got := script{name: name, env: k.env(c.env...)}.run(t, append(args, c.args...)...)
-			if got.want(t, c.code, c.want); strings.Contains(got.err, kube) != (c.want == kube) {
+			if got.want(t, c.code, c.want); strings.Contains(got.err, usesKubernetes) != (c.want == usesKubernetes) {
 				t.Errorf("%s %q %q: %s", name, c.env, c.args, got.err)
 			}
 		}
@@ -60,10 +62,11 @@ func TestMonitorOnKubernetes(t *testing.T) {
 	got := script{name: "monitor.sh", env: k.env()}.run(t, "--kubectl-logs", "--no-follow", "--acceptors")
 	got.want(t, 0, " accepted ")
 	for i := 1; i <= 3; i++ {
-		got.want(t, 0, fmt.Sprintf("[pod/acceptor%d-abc-0/acceptor] ", i), fmt.Sprintf(`\u001b[31mlog of acceptor%d`, i))
+		got.want(t, 0, fmt.Sprintf("[pod/acceptor%d-abc-0/acceptor] ", i),
+			fmt.Sprintf(`\u001b[31mlog of acceptor%d`, i))
 	}
 	if strings.Contains(got.out, "learner1-abc") {
-		t.Error("the log of a role that was not asked for")
+		t.Error("the output has the log of a role that was not selected")
 	}
 }
 
@@ -93,14 +96,14 @@ func TestMonitorFollowsAReplacementPod(t *testing.T) {
 		}
 	}
 	if seen["acceptor1-abc-1"] != 1 || seen["acceptor2-abc-0"] > 1 {
-		t.Errorf("lines of pods: %v", seen)
+		t.Errorf("log lines by pod: %v; want one of the new pod, and none repeated", seen)
 	}
 	if err := cmd.Process.Signal(syscall.SIGTERM); err != nil {
 		t.Fatal(err)
 	}
 	_, _ = io.Copy(io.Discard, pipe)
 	if err := cmd.Wait(); cmd.ProcessState.ExitCode() != 143 {
-		t.Errorf("%v", err)
+		t.Errorf("the monitor ended with %v, want exit code 143 (SIGTERM)", err)
 	}
 	k.checkKubectlExited(t)
 }

@@ -36,13 +36,14 @@ func TestShellcheck(t *testing.T) {
 		cmd.Dir = outlines
 		if out, err := cmd.CombinedOutput(); err != nil {
 			t.Errorf("%v\n%s", err, out)
+			// As a control, shellcheck must still find mistakes in the use of a library's variables.
 		}
 	}
 
-	planted := exec.Command("shellcheck", "-x", "-s", "bash", "-")
-	planted.Dir = outlines
-	planted.Stdin = strings.NewReader(`source lib/target.sh; UNREAD=1; echo "$TARGET_OPTIONS" "$KIND_NODES"`)
-	out, _ := planted.CombinedOutput()
+	control := exec.Command("shellcheck", "-x", "-s", "bash", "-")
+	control.Dir = outlines
+	control.Stdin = strings.NewReader(`source lib/target.sh; UNREAD=1; echo "$TARGET_OPTIONS" "$KIND_NODES"`)
+	out, _ := control.CombinedOutput()
 	for _, finding := range []string{"UNREAD appears unused", "Did you mean TARGET_OPTION?", "Expanding an array"} {
 		if !strings.Contains(string(out), finding) {
 			t.Errorf("with outlines, shellcheck does not say %q:\n%s", finding, out)

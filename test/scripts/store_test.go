@@ -10,7 +10,8 @@ import (
 	"paxos/paxos"
 )
 
-// Like values, keys must arrive byte for byte, even if they have a special meaning in a shell or in a URL's path.
+// Keys must arrive byte for byte, even if they have a special meaning in a shell or in a URL's path. hostileValues has
+// such texts.
 func TestHostileKeys(t *testing.T) {
 	t.Parallel()
 	c := sharedCluster(t)
