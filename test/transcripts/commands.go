@@ -13,8 +13,10 @@ import (
 	"paxos/proposer"
 )
 
-// commands maps the first word of a script's line to the function that executes the rest. README.md describes the
-// commands.
+// A transcript is a script that drives a few nodes, step by step. Its language borrows from the theatre: the cast is
+// the set of nodes, and a node is on the stage once it exists. README.md describes the commands.
+//
+// commands maps the first word of a script's line to the function that executes the rest.
 var commands map[string]func(*Runner, string) error
 
 func init() {
@@ -29,7 +31,7 @@ func init() {
 	}
 }
 
-// Execute executes one line of a script.
+// Execute executes one line of a script. The prefix "quietly" suppresses its output.
 func (s *Runner) Execute(command string) error {
 	word, args, _ := strings.Cut(command, " ")
 	if word == "quietly" {
@@ -87,6 +89,7 @@ func cmdLeaveOut(s *Runner, args string) error {
 	return s.setHidden(strings.TrimPrefix(args, "out "), true)
 }
 
+// cmdTell shows kinds of messages again that cmdLeaveOut has hidden.
 func cmdTell(s *Runner, args string) error { return s.setHidden(args, false) }
 
 func (s *Runner) setHidden(list string, hidden bool) error {
@@ -271,11 +274,11 @@ func (s *Runner) evalCondition(condition string) (bool, error) {
 		n, err := parseNumber(slot)
 		return len(a.log()) >= n, err
 	}
-	if stage, ok := strings.CutPrefix(what, "knows "); ok {
-		return configurationText(a.configuration()) == stage, nil
+	if description, ok := strings.CutPrefix(what, "knows "); ok {
+		return configurationText(a.configuration()) == description, nil
 	}
 	if what == "is answered" && a.kind == paxos.ClientRole {
-		return a.pending() == 0, nil
+		return a.pendingCommands() == 0, nil
 	}
 	return false, fmt.Errorf("%q cannot be waited for", condition)
 }

@@ -16,14 +16,16 @@ import (
 	"paxos/proposer"
 )
 
+// This file has the commands of a transcript's script that print or check the nodes' state.
+
 // cmdShow prints the state of nodes.
 func cmdShow(s *Runner, args string) error {
 	return s.forEachNode(args, func(a *node) error {
 		s.print(fmt.Sprintf("%-*s%s", leftColumnWidth, a.id, s.stateText(a)))
 		if a.kind == paxos.AcceptorRole {
-			held, _ := a.accepted()
-			for _, slot := range slices.Sorted(maps.Keys(held)) {
-				e := held[slot]
+			entries, _ := a.acceptedEntries()
+			for _, slot := range slices.Sorted(maps.Keys(entries)) {
+				e := entries[slot]
 				s.print(fmt.Sprintf("%-*sslot %d accepted under %v: %s", leftColumnWidth, "", slot, e.Ballot,
 					ValueText(e.Value)))
 			}
@@ -66,7 +68,7 @@ func (a *node) whyNotVoting() string {
 	return ""
 }
 
-func (a *node) pending() int {
+func (a *node) pendingCommands() int {
 	if role, ok := a.role.(*session.Session); ok {
 		return role.Status().Pending
 	}
@@ -151,21 +153,21 @@ func cmdExpect(s *Runner, args string) error {
 	return fmt.Errorf("%q cannot be expected", what)
 }
 
-// accepted returns the last accepted entry of each slot on an acceptor's disk, and the slot below which the disk is
-// truncated.
-func (a *node) accepted() (held map[paxos.Slot]paxos.Entry, floor paxos.Slot) {
-	held = map[paxos.Slot]paxos.Entry{}
+// acceptedEntries returns the last accepted entry of each slot on an acceptor's disk, and the slot below which the disk
+// is truncated.
+func (a *node) acceptedEntries() (entries map[paxos.Slot]paxos.Entry, floor paxos.Slot) {
+	entries = map[paxos.Slot]paxos.Entry{}
 	for _, rec := range a.disk {
 		switch r := rec.(type) {
 		case paxos.AcceptedRecord:
 			for _, p := range r.Proposals {
-				held[p.Slot] = paxos.Entry{Slot: p.Slot, Ballot: r.Ballot, Value: p.Value}
+				entries[p.Slot] = paxos.Entry{Slot: p.Slot, Ballot: r.Ballot, Value: p.Value}
 			}
 		case paxos.FloorRecord:
 			floor = max(floor, r.Floor)
 		}
 	}
-	return held, floor
+	return entries, floor
 }
 
 // log returns what a learner has applied, in slot order.

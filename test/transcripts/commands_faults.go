@@ -10,6 +10,9 @@ import (
 	"paxos/proposer"
 )
 
+// This file has the commands of a transcript's script that inject faults. In their error messages, a node is "on the
+// stage" if the script has created it.
+//
 // parseSet parses a list of nodes, such as "proposer1, acceptors". The word "rest" means every node that is not in
 // except.
 func (s *Runner) parseSet(text string, except []paxos.NodeID) ([]paxos.NodeID, error) {
@@ -60,6 +63,7 @@ func (s *Runner) parseFilter(text string) (f filter, err error) {
 	return f, nil
 }
 
+// cmdCut makes links lose all messages, until "heal".
 func cmdCut(s *Runner, args string) error {
 	f, err := s.parseFilter(args)
 	for _, l := range f.links() {
@@ -95,8 +99,8 @@ func cmdRelease(s *Runner, args string) error {
 	if len(s.holds) == before {
 		return errors.New("nothing is held so")
 	}
-	for _, l := range s.inTransit {
-		l.held = l.held && s.matchesHold(l)
+	for _, msg := range s.inTransit {
+		msg.held = msg.held && s.matchesHold(msg)
 	}
 	return nil
 }

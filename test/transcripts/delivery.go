@@ -53,69 +53,70 @@ func (f filter) links() []link {
 // stop sending.
 const maxDeliveryRounds = 1000
 
-// Deliver delivers the messages that f selects until none is left. All messages for a node reach it in one turn, as in
-// the real loop.
+// Deliver delivers the messages that f selects until none is left. It skips messages that the script holds back, and
+// loses those on cut links. All messages for a node reach it in one turn, as in the real loop.
 func (s *Runner) Deliver(f filter) {
 	for range maxDeliveryRounds {
 		inboxes, order := map[paxos.NodeID][]*pendingMessage{}, []paxos.NodeID{}
 		var remaining []*pendingMessage
-		for _, l := range s.inTransit {
-			if !f.matches(l.Envelope) || s.isHeld(l) {
-				remaining = append(remaining, l)
+		for _, msg := range s.inTransit {
+			if !f.matches(msg.Envelope) || s.isHeld(msg) {
+				remaining = append(remaining, msg)
 				continue
 			}
-			if s.cuts[link{l.From, l.To}] {
-				s.printMessage("✕", l.Envelope, "(lost)")
+			if s.cuts[link{msg.From, msg.To}] {
+				s.printMessage("✕", msg.Envelope, "(lost)")
 				continue
 			}
-			if len(inboxes[l.To]) == 0 {
-				order = append(order, l.To)
+			if len(inboxes[msg.To]) == 0 {
+				order = append(order, msg.To)
 			}
-			inboxes[l.To] = append(inboxes[l.To], l)
+			inboxes[msg.To] = append(inboxes[msg.To], msg)
 		}
 		s.inTransit = remaining
 		if len(order) == 0 {
 			return
 		}
 		for _, id := range order {
-			s.arrive(id, inboxes[id])
+			s.deliverInbox(id, inboxes[id])
 		}
 	}
 	s.addViolation("the nodes do not stop talking")
 }
 
-func (s *Runner) arrive(id paxos.NodeID, inbox []*pendingMessage) {
+// deliverInbox hands messages to their receiver: the user, the saver of snapshots (paxos.Keeper), or a node.
+func (s *Runner) deliverInbox(id paxos.NodeID, inbox []*pendingMessage) {
 	a := s.findNode(id)
 	switch {
 	case id == user:
-		for _, l := range inbox {
-			s.printMessage("→", l.Envelope, "")
-			s.recordAnswer(l.Envelope)
+		for _, msg := range inbox {
+			s.printMessage("→", msg.Envelope, "")
+			s.recordAnswer(msg.Envelope)
 		}
 	case id == paxos.Keeper:
-		for _, l := range inbox {
-			s.saveSnapshot(l.Envelope)
+		for _, msg := range inbox {
+			s.saveSnapshot(msg.Envelope)
 		}
 	case a == nil || a.role == nil:
-		for _, l := range inbox {
-			s.printMessage("✕", l.Envelope, "(lost: it is down)")
+		for _, msg := range inbox {
+			s.printMessage("✕", msg.Envelope, "(lost: it is down)")
 		}
 	default:
 		s.turn(a, inbox, false)
 	}
 }
 
-func (s *Runner) matchesHold(l *pendingMessage) bool {
-	return slices.ContainsFunc(s.holds, func(f filter) bool { return f.matches(l.Envelope) })
+func (s *Runner) matchesHold(msg *pendingMessage) bool {
+	return slices.ContainsFunc(s.holds, func(f filter) bool { return f.matches(msg.Envelope) })
 }
 
-func (s *Runner) isHeld(l *pendingMessage) bool {
-	if !s.matchesHold(l) {
+func (s *Runner) isHeld(msg *pendingMessage) bool {
+	if !s.matchesHold(msg) {
 		return false
 	}
-	if !l.held {
-		l.held = true
-		s.printMessage("…", l.Envelope, "(held)")
+	if !msg.held {
+		msg.held = true
+		s.printMessage("…", msg.Envelope, "(held)")
 	}
 	return true
 }
@@ -135,11 +136,11 @@ func (s *Runner) roundTrip(e paxos.Envelope) paxos.Envelope {
 
 // Drop discards the messages in transit that f selects.
 func (s *Runner) Drop(f filter) {
-	s.inTransit = slices.DeleteFunc(s.inTransit, func(l *pendingMessage) bool {
-		if !f.matches(l.Envelope) {
+	s.inTransit = slices.DeleteFunc(s.inTransit, func(msg *pendingMessage) bool {
+		if !f.matches(msg.Envelope) {
 			return false
 		}
-		s.printMessage("✕", l.Envelope, "(lost)")
+		s.printMessage("✕", msg.Envelope, "(lost)")
 		return true
 	})
 }

@@ -12,6 +12,8 @@ import (
 	"paxos/paxos"
 )
 
+// This file turns messages into the lines of a transcript. Each line begins with the name of the message's type.
+
 // shortNames assigns short names to random ids, in order of first appearance: cluster-A, disk-1.
 type shortNames struct {
 	clusters []paxos.ClusterID
@@ -54,6 +56,7 @@ func (s *Runner) printMessage(arrow string, e paxos.Envelope, remark string) {
 }
 
 // messageGroups are the routine messages that a transcript may leave out, because they would bury the interesting ones.
+// Each group lists kinds of messages.
 var messageGroups = map[string][]string{
 	"heartbeats": {"heartbeat", "heard"},
 	"surveys":    {"survey", "surveyed"},
@@ -123,6 +126,7 @@ func (s *Runner) phaseText(m paxos.Message) string {
 	return ""
 }
 
+// pageEnd describes the end of a paged reply: where the next page begins, or that there is none.
 func pageEnd(more bool, next paxos.Slot, entries int, empty string) string {
 	switch {
 	case more:

@@ -8,6 +8,7 @@ import (
 	"paxos/paxos"
 )
 
+// recordText describes a record that an acceptor writes to its disk.
 func (s *Runner) recordText(rec paxos.Record) string {
 	switch r := rec.(type) {
 	case paxos.PromisedRecord:
@@ -38,6 +39,8 @@ func (s *Runner) recordText(rec paxos.Record) string {
 	return fmt.Sprintf("a record of kind %d", rec.RecordKind())
 }
 
+// historyText describes a history: the list of eras by which nodes notice that a log has diverged. An era is a run of
+// slots whose values one ballot's leader created.
 func historyText(h *paxos.History) string {
 	if !h.HasEras() {
 		return "no history"
@@ -53,19 +56,19 @@ func (s *Runner) printEvent(a *node, e paxos.Event) {
 	case paxos.EventCampaign:
 		s.printLine(id+" stands", fmt.Sprintf("for election, with ballot %v", e.Ballot))
 	case paxos.EventElected:
-		a.elected = true
+		a.wasElected = true
 		text := fmt.Sprintf("under ballot %v, for every slot from %d on", e.Ballot, e.Slot)
 		if e.Count > 0 {
 			text += fmt.Sprintf("; %d of them to propose again", e.Count)
 		}
 		s.printLine(id+" is elected", text)
 	case paxos.EventSteppedDown:
-		if a.elected {
+		if a.wasElected {
 			s.printLine(id+" steps down", fmt.Sprintf("from ballot %v: %v", e.Ballot, e.Reason))
 		} else {
 			s.printLine(id+" gives up", fmt.Sprintf("ballot %v: %v", e.Ballot, e.Reason))
 		}
-		a.elected = false
+		a.wasElected = false
 	case paxos.EventChosen:
 		verb := " counts"
 		if a.kind == paxos.LearnerRole {

@@ -8,23 +8,23 @@ import (
 	"paxos/paxos"
 )
 
-// invariantChecker collects violations: the objections of an audit.Judge, and the results of its own checks, which a
-// Judge cannot make.
+// invariantChecker collects violations of invariants: those that an audit.Judge finds in the nodes' records and
+// messages (it calls them objections), and those of its own checks, which a Judge cannot make.
 type invariantChecker struct {
-	judge    *audit.Judge
-	reported int // how many of the judge's objections were returned
-	own      []string
-	proposed map[paxos.CommandName]bool // an Accept was sent for the command
-	denied   map[paxos.CommandName]bool // its user was told "not applied"
+	judge              *audit.Judge
+	reported           int // how many of the judge's objections were returned
+	violations         []string
+	proposed           map[paxos.CommandName]bool // an Accept was sent for the command
+	reportedNotApplied map[paxos.CommandName]bool // its user was told "not applied"
 }
 
 func (v *invariantChecker) addViolation(format string, args ...any) {
-	v.own = append(v.own, fmt.Sprintf(format, args...))
+	v.violations = append(v.violations, fmt.Sprintf(format, args...))
 }
 
 // takeViolations returns the violations since its last call.
 func (v *invariantChecker) takeViolations() (list []string) {
-	if list, v.own = v.own, nil; v.judge != nil {
+	if list, v.violations = v.violations, nil; v.judge != nil {
 		for _, o := range v.judge.Objections()[v.reported:] {
 			list, v.reported = append(list, o.String()), v.reported+1
 		}
@@ -37,7 +37,7 @@ func (v *invariantChecker) takeViolations() (list []string) {
 func (v *invariantChecker) checkSent(a *node, sent []paxos.Envelope) {
 	v.judge.Said(a.id, a.process, sent)
 	mark := func(set map[paxos.CommandName]bool, name paxos.CommandName) {
-		if set[name] = true; v.proposed[name] && v.denied[name] {
+		if set[name] = true; v.proposed[name] && v.reportedNotApplied[name] {
 			v.addViolation("command %d is proposed, and its user is told that it was not applied", name.Sequence)
 		}
 	}
@@ -51,7 +51,7 @@ func (v *invariantChecker) checkSent(a *node, sent []paxos.Envelope) {
 			}
 		case paxos.Settled:
 			if m.Fate == paxos.FateNotApplied && m.Name.Sequence > 0 {
-				mark(v.denied, m.Name)
+				mark(v.reportedNotApplied, m.Name)
 			}
 		}
 	}

@@ -13,7 +13,10 @@ import (
 	"paxos/paxos"
 )
 
-// These are the ticks between two reports of a learner, and the ticks to wait for a lost disk.
+// This file has the commands of a transcript's script that change the members. The script's command "cast" creates the
+// nodes, which error messages call "the stage".
+//
+// reportTicks is the time between two reports of a learner, and healTicks the wait before a lost disk is replaced.
 const (
 	reportTicks = 5
 	healTicks   = 30
@@ -88,7 +91,8 @@ func (a *node) configuration() *paxos.Configuration {
 	return a.role.(interface{ Known() *paxos.Adoption }).Known().Configuration
 }
 
-// configurationText describes how far a configuration has come.
+// configurationText describes a configuration's stage. It is first in the log, has begun once the old acceptors choose
+// no more values, and is complete once they may be deleted.
 func configurationText(c *paxos.Configuration) string {
 	switch {
 	case c == nil || c.At == 0:
@@ -110,7 +114,8 @@ func (s *Runner) membersText(m paxos.Message) string {
 	return ""
 }
 
-// membersBodyText describes the body of a Configure or a Hold, and returns "" for any other.
+// membersBodyText describes the body of a command that changes members (Configure), or by which a learner reports its
+// snapshot of a change (Hold). It returns "" for any other command.
 func membersBodyText(body []byte) string {
 	operands := body[min(2, len(body)):]
 	r := codec.NewReader(operands)

@@ -11,7 +11,7 @@ type Failure struct {
 // Play runs a transcript's script, and returns the transcript with the resulting conversation. Lines that begin with
 // two spaces are conversation: Play ignores and regenerates them.
 func Play(transcript string) (string, []Failure) {
-	stage := NewRunner()
+	runner := NewRunner()
 	var out strings.Builder
 	var failures []Failure
 	lines := strings.Split(strings.TrimRight(transcript, "\n"), "\n")
@@ -24,15 +24,15 @@ func Play(transcript string) (string, []Failure) {
 		if command == "" || strings.HasPrefix(command, "#") {
 			continue
 		}
-		err := stage.Execute(command)
-		for _, line := range stage.lines {
+		err := runner.Execute(command)
+		for _, line := range runner.lines {
 			out.WriteString(line + "\n")
 		}
-		stage.lines = nil
+		runner.lines = nil
 		if err != nil {
 			failures = append(failures, Failure{i + 1, err.Error()})
 		}
-		for _, o := range stage.takeViolations() {
+		for _, o := range runner.takeViolations() {
 			failures = append(failures, Failure{i + 1, "broken invariant: " + o})
 		}
 	}

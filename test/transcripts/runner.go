@@ -38,7 +38,7 @@ type Runner struct {
 	lines []string
 	// answers holds the user's last answer for each client service and command.
 	answers map[string]string
-	// cmdMembersMayChange says that the cluster has a version in which the members can change.
+	// membersMayChange is set if the script allows changes of members.
 	membersMayChange bool
 }
 
@@ -50,11 +50,11 @@ type node struct {
 	id           paxos.NodeID
 	kind         paxos.RoleName
 	role         paxos.Role // nil while the node is down
-	process      uint64     // the judge's number for this start
+	process      uint64     // numbers the node's starts, for the audit.Judge
 	identity     paxos.Identity
 	disk         []paxos.Record
 	machine      *kv.Machine // a learner's
-	elected      bool        // a proposer's last attempt succeeded
+	wasElected   bool        // a proposer's last attempt succeeded
 	starts       uint64      // how often an acceptor has started with this disk
 	saved        *node       // a copy of its disk
 	rolledBack   bool        // that copy has replaced its disk
@@ -69,7 +69,7 @@ func NewRunner() *Runner {
 		hiddenKinds: map[string]bool{paxos.KindHighest.String(): true, paxos.KindHighestIs.String(): true},
 		sizes:       sizes{page: 1 << 20, window: 64, batch: 64},
 		invariantChecker: invariantChecker{proposed: map[paxos.CommandName]bool{},
-			denied: map[paxos.CommandName]bool{}},
+			reportedNotApplied: map[paxos.CommandName]bool{}},
 	}
 }
 
@@ -199,7 +199,7 @@ func (s *Runner) Gossip(leader paxos.NodeID) {
 func (s *Runner) turn(a *node, inbox []*pendingMessage, tick bool) {
 	var persist []paxos.Record
 	var send []paxos.Envelope
-	take := func(e paxos.Effects) {
+	collect := func(e paxos.Effects) {
 		persist, send = append(persist, e.Persist...), append(send, e.Send...)
 		for _, event := range e.Events {
 			s.printEvent(a, event)
@@ -208,19 +208,19 @@ func (s *Runner) turn(a *node, inbox []*pendingMessage, tick bool) {
 			s.addViolation("%s stops: %v", a.id, e.Broken)
 		}
 	}
-	for _, l := range inbox {
-		s.printMessage("→", l.Envelope, "")
-		s.delivered = append(s.delivered, l.Envelope)
-		if err := a.role.Header().Check(l.Envelope); err != nil {
+	for _, msg := range inbox {
+		s.printMessage("→", msg.Envelope, "")
+		s.delivered = append(s.delivered, msg.Envelope)
+		if err := a.role.Header().Check(msg.Envelope); err != nil {
 			s.printLine(string(a.id)+" turns it away", s.headerText(err))
 			continue
 		}
-		take(a.role.Step(l.Envelope))
+		collect(a.role.Step(msg.Envelope))
 	}
 	if tick {
-		take(a.role.Tick())
+		collect(a.role.Tick())
 	}
-	take(a.role.Flush())
+	collect(a.role.Flush())
 	if a.crashAtWrite == "before" && len(persist) > 0 {
 		s.Crash(a, "before it writes")
 		return
@@ -252,7 +252,7 @@ func (s *Runner) write(a *node, rec paxos.Record) {
 
 // Crash ends a node at once. Everything that it did not write is lost.
 func (s *Runner) Crash(a *node, when string) {
-	a.role, a.machine, a.crashAtWrite, a.elected = nil, nil, "", false
+	a.role, a.machine, a.crashAtWrite, a.wasElected = nil, nil, "", false
 	s.printLine(string(a.id)+" crashes", when)
 }
 

@@ -18,16 +18,16 @@ func TestTranscripts(t *testing.T) {
 	}
 	for _, file := range files {
 		t.Run(strings.TrimSuffix(filepath.Base(file), ".txt"), func(t *testing.T) {
-			written, err := os.ReadFile(file)
+			stored, err := os.ReadFile(file)
 			if err != nil {
 				t.Fatal(err)
 			}
-			got, failures := Play(string(written))
+			got, failures := Play(string(stored))
 			for _, f := range failures {
 				t.Errorf("%s:%d: %s", file, f.Line, f.Text)
 			}
-			if again, _ := Play(string(written)); again != got {
-				t.Errorf("%s: played twice, it came out differently:\n%s", file, difference(got, again))
+			if again, _ := Play(string(stored)); again != got {
+				t.Errorf("%s: two runs of the script differ:\n%s", file, firstDifference(got, again))
 			}
 			if *rewrite {
 				if err := os.WriteFile(file, []byte(got), 0o644); err != nil {
@@ -35,17 +35,17 @@ func TestTranscripts(t *testing.T) {
 				}
 				return
 			}
-			if got != string(written) {
+			if got != string(stored) {
 				t.Errorf("%s: the conversation differs (go test ./test/transcripts -rewrite writes it anew):\n%s",
-					file, difference(string(written), got))
+					file, firstDifference(string(stored), got))
 			}
 		})
 	}
 }
 
-// difference shows the first line in which two texts differ, with the lines
+// firstDifference shows the first line in which two texts differ, with the lines
 // before it.
-func difference(want, got string) string {
+func firstDifference(want, got string) string {
 	a, b := strings.Split(want, "\n"), strings.Split(got, "\n")
 	i := 0
 	for i < len(a) && i < len(b) && a[i] == b[i] {
