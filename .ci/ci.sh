@@ -40,10 +40,10 @@ part_quick() {
 # Tests in simulated time cost a fifth less on one processor, where no goroutine wakes another thread.
 simulated='\./(test/cluster|replica.*)'
 # These take two seconds or more each, so only the gate runs them.
-dear='ReadsWithTheLeaderCutOff|LostValuesOfOneSlot|MachinesAreAddedReplaced|HintsOnMembers|HandMessagesAtRandom|'\
+dear='ReadsWithTheLeaderCutOff|LostValuesOfOneSlot|MachinesAreAddedReplaced|HintsOnMembers|RandomManualMessages|'\
 'LostValueIsHandedOverFromADirectory|HistorySearchWithAKnownCopy|CheckRemovesOnlyWhat|RandomKillsAndRestarts|'\
 '^TestDisasters$|UndoCountsALostValue|IdleLearnersSaveOneInterim|^TestEveryCut$|CounterUnderKillsCuts|'\
-'FollowerThatNeverGetsThrough|EncryptedBaseWithoutAChecksum'
+'FollowerThatIsAlwaysThrottled|IfTheNextHasNoChecksum'
 part full 5700
 part_full() {
   reads_pages

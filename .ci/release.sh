@@ -75,7 +75,7 @@ part_race() {
   prepare_race
   tests -race -cpu 1 -tags $full -skip "$large" $(packages -v -e "$single" -e "$apart" -e '\./test/cluster' \
     -e "$real" -e "$readers")
-  tests -race -tags $release -run 'LittleActivity|MemoReturns|TableGivesEqual|RecoversEveryCrashState|ViewIsReadable|'\
+  tests -race -tags $release -run 'LittleActivity|MemoReturns|TableGivesEqual|EveryCrashStateIsRecovered|ViewIsReadable|'\
 'RestoreFromOneView|IdempotencyKeysAreIsolated|EveryTime|AreCompleteAndDeterministic|IsCompleteAndReproducible' ./internal/sim ./test/model ./test/crash ./internal/kv
   tests -C test/bench -race -cpu 1 ./load
   [[ $noting ]] || drawn=$(grep -h -o -P '^func \KTest\w+' $(test_files -tags $full ./test/cluster) |

@@ -197,7 +197,7 @@ func (ch *change) outcomePath() string { return ch.writeOptions.outcomePath() }
 func (ch *change) setResult(result []byte, c Command) error {
 	if ch.kind == kindPut || ch.kind == kindSwap {
 		if revision, k, ok := kv.WrittenKey(result, ch.key); ok {
-			key := kvjson.ShownKey(k, true)
+			key := kvjson.KeyToJSON(k, true)
 			ch.answer = Written{Revision: paxos.Number(revision), Succeeded: true, Key: &key, Command: c}
 			return nil
 		}
@@ -213,17 +213,17 @@ func (ch *change) setResult(result []byte, c Command) error {
 	n := len(r.Responses)
 	switch {
 	case ch.kind == kindTxn:
-		out.Responses = withoutEmpty(kvjson.ShownAnswers(r.Responses, kvjson.Branch(ch.txn, r.Succeeded)))
+		out.Responses = withoutEmpty(kvjson.ResponsesToJSON(r.Responses, kvjson.Branch(ch.txn, r.Succeeded)))
 	case n == 0:
 	case ch.kind == kindDelete:
 		out.Deleted = paxos.Number(r.Responses[0].Count)
 	case len(r.Responses[n-1].KVs) > 0:
-		key := kvjson.ShownKey(r.Responses[n-1].KVs[0], n > 1)
+		key := kvjson.KeyToJSON(r.Responses[n-1].KVs[0], n > 1)
 		out.Key = &key
 	}
 	if ch.wantPrev && n > 0 {
 		for _, k := range r.Responses[0].KVs {
-			out.Prev = append(out.Prev, kvjson.ShownKey(k, false))
+			out.Prev = append(out.Prev, kvjson.KeyToJSON(k, false))
 		}
 	}
 	ch.answer = out
@@ -237,7 +237,7 @@ func conditionFailed(c Command, read []kv.Response) *Problem {
 		Detail: "the key is not as the request demands",
 		Hint:   "nothing was changed; the field current shows the key, if it exists"}
 	if len(read) > 0 && len(read[0].KVs) > 0 {
-		current := kvjson.ShownKey(read[0].KVs[0], false)
+		current := kvjson.KeyToJSON(read[0].KVs[0], false)
 		p.Current = &current
 	}
 	p.Session, p.Sequence, p.Key, p.Outcome = &c.Session, &c.Sequence, c.IdempotencyKey, c.Outcome

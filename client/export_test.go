@@ -17,8 +17,8 @@ const (
 	IdleLimit   = calls.IdleTimeout
 )
 
-// GuardEvery sets how often holders check their locks, until the test ends.
-func GuardEvery(t interface{ Cleanup(func()) }, every time.Duration) {
+// SetMonitorInterval sets how often holders check their locks, until the test ends.
+func SetMonitorInterval(t interface{ Cleanup(func()) }, every time.Duration) {
 	usual := monitorInterval
 	t.Cleanup(func() { monitorInterval = usual })
 	monitorInterval = every

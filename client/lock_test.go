@@ -160,7 +160,7 @@ func TestAbandonedLockCallLeavesTheQueue(t *testing.T) {
 // The lease is still alive, so renewals alone would never detect the loss. If the lease has ended
 // too, that is reported as the cause.
 func TestLockIsLostWhenItsKeyIsDeleted(t *testing.T) {
-	client.GuardEvery(t, time.Millisecond)
+	client.SetMonitorInterval(t, time.Millisecond)
 	t.Run("its lease lives on", func(t *testing.T) { testKeyDeletion(t, false, client.ErrConflict, "deleted") })
 	t.Run("its lease has ended", func(t *testing.T) { testKeyDeletion(t, true, client.ErrNotFound, "no-lease") })
 }

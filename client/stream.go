@@ -73,28 +73,28 @@ func (s *streamedCommand) Append(b []byte, id uint64) []byte {
 func (s *streamedCommand) free(a *calls.Address) {
 	if cap(s.body)+cap(s.Answer) <= maxSpareBytes {
 		s.budget, s.key = timeBudget{}, ""
-		a.Spares.Put(s)
+		a.CallPool.Put(s)
 	}
 }
 
 // tryStream is like tryHTTP, but uses a stream. If usedStream is false, nothing was sent and the caller must use HTTP.
 func tryStream(b timeBudget, s *calls.Stream, req *request) (next bool, err error, usedStream bool) {
-	cmd, _ := s.Address.Spares.Get().(*streamedCommand)
+	cmd, _ := s.Address.CallPool.Get().(*streamedCommand)
 	if cmd == nil {
 		cmd = &streamedCommand{}
 	}
 	defer cmd.free(s.Address)
 	cmd.budget, cmd.key, cmd.body = b, req.command.idempotencyKey(), req.command.appendBody(cmd.body[:0])
-	cmd.Now, cmd.Until, cmd.Bytes = b.now, b.deadline, len(cmd.body)
-	if len(cmd.body)+len(cmd.key)+frameMargin > wire.MostBytes {
+	cmd.Now, cmd.Deadline, cmd.Bytes = b.now, b.deadline, len(cmd.body)
+	if len(cmd.body)+len(cmd.key)+frameMargin > wire.MaxFrameBytes {
 		return false, nil, false // by HTTP, the service explains the limit
 	}
 	base := s.Address.Base
 	err = s.Do(b.ctx, &cmd.Call, cmd)
 	switch {
-	case errors.Is(err, calls.ErrNotTaken):
+	case errors.Is(err, calls.ErrNotAccepting):
 		return false, nil, false
-	case err != nil && cmd.Left: // the command may have been sent
+	case err != nil && cmd.MaybeSent: // the command may have been sent
 		return req.idempotent, &callError{ErrUnknown, silence.Describe(base, time.Since(b.now), err)}, true
 	case err != nil: // the command was never sent
 		return true, &callError{ErrUnavailable, silence.Describe(base, time.Since(b.now), err)}, true
@@ -112,7 +112,7 @@ func tryStream(b timeBudget, s *calls.Stream, req *request) (next bool, err erro
 func (req *request) readAnswer(cmd *streamedCommand, s *calls.Stream) (problem *Problem, err error) {
 	switch cmd.Kind {
 	case wire.KindRefused:
-		_, text, err := wire.ReadRefused(cmd.Answer)
+		_, text, err := wire.DecodeRefused(cmd.Answer)
 		if err == nil {
 			problem = new(Problem)
 			err = json.Unmarshal(text, problem)
@@ -122,7 +122,7 @@ func (req *request) readAnswer(cmd *streamedCommand, s *calls.Stream) (problem *
 		}
 		return req.command.mapProblem(problem), nil
 	case wire.KindApplied:
-		applied, err := wire.ReadApplied(cmd.Answer)
+		applied, err := wire.DecodeApplied(cmd.Answer)
 		if err != nil {
 			return nil, err
 		}

@@ -53,7 +53,7 @@ func answerAtOnce(conn net.Conn) {
 			return
 		}
 		if kind == wire.KindWrite {
-			w, _ := wire.ReadWrite(content)
+			w, _ := wire.DecodeWrite(content)
 			out = wire.AppendApplied(out, wire.Applied{ID: w.ID, Slot: 7, Result: result})
 		}
 		if frames.NeedsRead() {

@@ -93,13 +93,13 @@ func serveStream(ctx context.Context, conn net.Conn, onWrite func(*serverStream,
 	stop := context.AfterFunc(ctx, func() { _ = conn.Close() })
 	defer stop()
 	go func() {
-		for ticker := time.NewTicker(wire.BeatEvery); ; {
+		for ticker := time.NewTicker(wire.HeartbeatEvery); ; {
 			select {
 			case <-ctx.Done():
 				ticker.Stop()
 				return
 			case <-ticker.C:
-				s.send(wire.AppendBeat(nil))
+				s.send(wire.AppendHeartbeat(nil))
 			}
 		}
 	}()
@@ -109,7 +109,7 @@ func serveStream(ctx context.Context, conn net.Conn, onWrite func(*serverStream,
 			return
 		}
 		if kind == wire.KindWrite {
-			if w, err := wire.ReadWrite(content); err == nil {
+			if w, err := wire.DecodeWrite(content); err == nil {
 				onWrite(s, w)
 			}
 		}

@@ -16,7 +16,7 @@ import (
 )
 
 // A stream is an HTTP connection that was upgraded to carry many commands as binary frames. The service sends a
-// heartbeat frame every wire.BeatEvery. An answer's field Client shows the way that it took: "client1" over a stream,
+// heartbeat frame every wire.HeartbeatEvery. An answer's field Client shows the way that it took: "client1" over a stream,
 // and "by request" over HTTP.
 
 // pipeTransport is a transport to one fake service. It passes each Upgrade to serve as a pipe, and answers
@@ -126,8 +126,8 @@ func TestStreamClosesWhenTheServiceFallsSilent(t *testing.T) {
 func TestStreamClosesWhenTheServiceStopsReading(t *testing.T) {
 	neverReads := func(conn net.Conn) {
 		for {
-			advanceTime(wire.BeatEvery)
-			if _, err := conn.Write(wire.AppendBeat(nil)); err != nil {
+			advanceTime(wire.HeartbeatEvery)
+			if _, err := conn.Write(wire.AppendHeartbeat(nil)); err != nil {
 				return
 			}
 		}
@@ -152,7 +152,7 @@ func TestSlowAnswerKeepsTheStreamOpen(t *testing.T) {
 			if err != nil {
 				return
 			}
-			w, err := wire.ReadWrite(content)
+			w, err := wire.DecodeWrite(content)
 			if kind != wire.KindWrite || err != nil {
 				continue
 			}

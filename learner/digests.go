@@ -13,7 +13,7 @@ func (l *Learner) handleStateIs(from paxos.NodeID, m paxos.StateIs) {
 		return
 	}
 	if l.noteDigest(from, m); l.cfg.isOnDisk() {
-		l.room.Hear(from, m, l.tick)
+		l.room.RecordReport(from, m, l.tick)
 	}
 }
 
@@ -32,9 +32,9 @@ func (l *Learner) compareDigests(slot paxos.Slot, timedOut bool) {
 	participants := snapshots.Participants{Learners: len(l.known.Configuration.ListedLearners()), Counts: l.digestCounts}
 	switch d := l.digests.Compare(slot, participants, l.tick); {
 	case d == nil:
-	case d.Same > 0:
+	case d.MajoritySize > 0:
 		l.fatalf("the state at slot %d is %v here and %v at %d of %d learners: this one is wrong",
-			slot, d.Own.Digest, d.Right, d.Same, participants.Learners)
+			slot, d.Own.Digest, d.Majority, d.MajoritySize, participants.Learners)
 	case timedOut || d.IsComplete:
 		l.failTie(l.withEra(d.Own), d.States)
 	}

@@ -57,7 +57,7 @@ func (l *Learner) noteNewConfiguration() {
 
 // leave takes the learner out of its cluster, and saves its final state for the recovery.
 func (l *Learner) leave() {
-	l.saver.Hurry()
+	l.saver.CancelStagger()
 	if !l.members.left && l.saver.IsBehind(l.next) {
 		l.saveSnapshot()
 	}

@@ -64,9 +64,9 @@ func (l *Learner) saveIfDue(entry *paxos.Entry) {
 	switch {
 	case l.cfg.isOnDisk():
 		l.saver.NoteDue(entry.Slot)
-		l.saver.Hurry()
+		l.saver.CancelStagger()
 	case l.cfg.FreezePartial != nil:
-		l.saver.Hurry()
+		l.saver.CancelStagger()
 	default:
 		l.staggerSave()
 	}
@@ -76,7 +76,7 @@ func (l *Learner) saveIfDue(entry *paxos.Entry) {
 // staggerSave delays the next save of a machine's learner, by its position in the list of learners.
 func (l *Learner) staggerSave() {
 	if c := l.known.Configuration; l.cfg.Node.Machine() != "" && c != nil && c.Complete() {
-		l.saver.WaitFor(max(0, slices.Index(c.Learners, l.cfg.Node)), l.tick)
+		l.saver.Stagger(max(0, slices.Index(c.Learners, l.cfg.Node)), l.tick)
 	}
 }
 
@@ -85,14 +85,14 @@ func (l *Learner) staggerSave() {
 func (l *Learner) saveInterimIfDue() {
 	if l.cfg.InterimTicks != nil && l.saver.IsInterimDue(l.next, l.cfg.InterimTicks(), l.tick) {
 		l.staggerSave()
-		l.saver.WantInterim()
+		l.saver.RequestInterim()
 	}
 }
 
 // saveSnapshot saves the current state, as soon as the keeper is free.
 func (l *Learner) saveSnapshot() {
 	if l.cfg.Checkpoint != nil {
-		l.saver.Want()
+		l.saver.RequestFreeze()
 	} else if m, ok := l.Snapshot(); ok {
 		l.saver.Queue(m)
 		l.saveQueued()
@@ -106,9 +106,9 @@ func (l *Learner) saveWanted() {
 	case l.saver.IsSaving() || phase == snapshots.OfferWriting || l.download.IsWriting():
 	case phase == snapshots.OfferWanted:
 		l.saveOffer()
-	case l.saver.TakeWanted(l.known.Configuration, l.tick):
+	case l.saver.TakeFreezeRequest(l.known.Configuration, l.tick):
 		if m, ok := l.Snapshot(); ok {
-			l.saver.Supply(m)
+			l.saver.QueueFrozen(m)
 			l.saveQueued()
 		}
 	}

@@ -7,7 +7,7 @@ package learner
 // saveExtra takes an extra snapshot. Acceptors truncate only up to the second-newest snapshot, so they need snapshots
 // of two different slots. If no slot was applied since the last snapshot, saveExtra proposes a no-op to get one.
 func (l *Learner) saveExtra() {
-	switch l.saver.Hurry(); {
+	switch l.saver.CancelStagger(); {
 	case l.cfg.Store == 0 || !l.known.Done() || !l.saver.MayBeginExtra(l.tick):
 	case l.saver.IsBehind(l.next):
 		l.saveSnapshot()

@@ -51,7 +51,7 @@ func (l *Learner) Status() Status {
 		Reading: l.reads.waiting(), Behind: l.Behind(), Clones: []paxos.Clone{}, Left: l.members.left,
 		Configuration: cmp.Or(l.known.Configuration, l.cfg.appliedMembers().Configuration),
 		CaughtUp:      l.reads.freshAt > 0, Fetched: l.download.Percent(), Lost: l.Lost(), LacksValue: l.LacksValue(),
-		Braked: l.saver.IsBraked(), History: l.history().Recent(), Interim: kept.Interim,
+		Braked: l.saver.IsThrottled(), History: l.history().Recent(), Interim: kept.Interim,
 	}
 	if l.known.Done() {
 		c := l.known.Configuration

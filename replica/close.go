@@ -39,7 +39,7 @@ func (r *Replica) Close() error {
 // that its successor continues from that time.
 func (r *Replica) recordLogTime(ctx context.Context) {
 	client := r.client.Load()
-	if client == nil || !r.machineGuard.SeesTime() {
+	if client == nil || !r.machineGuard.UsesLogTime() {
 		return
 	}
 	ctx, cancel := context.WithTimeout(ctx, 2*minAttemptTime)

@@ -221,7 +221,7 @@ func TestDiskMachineAndItsDirectoryBelongTogether(t *testing.T) {
 		h.Wipe()
 		wantStartRefused("the machine has 100 commands")
 		wantStartRefused("the machine has 100 commands")
-		h.PutBack(dir)
+		h.ReplaceDisk(dir)
 		h.Start()
 		c.wantCount(t, 0, "a", 100)
 	})
@@ -250,7 +250,7 @@ func TestDiskMachineOfAnotherClusterStopsItsReplica(t *testing.T) {
 		} else { // it has caught up within Open
 			wantErrorText(t, h.Wait(), hint)
 		}
-		h.PutBack(dir)
+		h.ReplaceDisk(dir)
 		h.Start()
 		c.wantCount(t, 0, "a", 1)
 	})

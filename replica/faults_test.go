@@ -131,7 +131,7 @@ func TestFailedDiskClosesOnlyItsReplica(t *testing.T) {
 	t.Parallel()
 	runCluster(t, withReplicas(3, "--snapshot-slots=4"), newCounter, func(t *testing.T, c cluster[*counter]) {
 		dir := c.Hosts[0].Dir(paxos.LearnerRole)
-		testutil.Must(t, c.Hosts[0].Disk.Graft(dir, memfs.New())) // removes the directory
+		testutil.Must(t, c.Hosts[0].Disk.CopyDirFrom(dir, memfs.New())) // removes the directory
 		for range 8 {
 			propose(t, c.replica(1), "a")
 		}

@@ -135,7 +135,7 @@ func awaitFailure(t *testing.T, r *replica.Replica) error {
 	t.Helper()
 	select {
 	case <-r.Failed():
-	case <-time.After(testcluster.Bound):
+	case <-time.After(testcluster.SettleTime):
 		t.Fatal("the replica has not failed")
 	}
 	return r.Err()

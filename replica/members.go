@@ -59,7 +59,7 @@ func (r *Replica) changeMembers(ctx context.Context, edit memberEdit, names ...s
 	if err := r.fillPlan(ctx, &change.Plan, names); err != nil {
 		return err
 	}
-	want, err := change.Want(ctx, func(want *api.MemberChange) error { return edit(&change.Plan, want) })
+	want, err := change.WantedMembers(ctx, func(want *api.MemberChange) error { return edit(&change.Plan, want) })
 	if err == nil {
 		err = change.Run(ctx, want)
 	}
@@ -88,9 +88,9 @@ func (r *Replica) fillPlan(ctx context.Context, p *membership.Plan, names []stri
 			err = n.readLatest(ctx, func() {}) // a stale state might falsely show the wanted members
 		}
 		if err == nil {
-			p.Now, err = n.server.Membership(ctx)
+			p.Current, err = n.server.Membership(ctx)
 		}
-		p.Roles, p.Last = map[paxos.NodeID]paxos.RoleName{}, []paxos.NodeID{n.Settings.ID}
+		p.Roles, p.LeaveLast = map[paxos.NodeID]paxos.RoleName{}, []paxos.NodeID{n.Settings.ID}
 		for _, m := range n.gossip.Members() {
 			p.Roles[m.ID] = m.Role
 		}
@@ -100,11 +100,11 @@ func (r *Replica) fillPlan(ctx context.Context, p *membership.Plan, names []stri
 		for _, name := range names {
 			// A reader that is to vote from now on may just have restarted.
 			if p.RoleOf(paxos.NodeOf(name, paxos.AcceptorRole)) == "" &&
-				!slices.Contains(p.Now.Running, paxos.NodeOf(name, paxos.LearnerRole)) {
+				!slices.Contains(p.Current.Running, paxos.NodeOf(name, paxos.LearnerRole)) {
 				return fmt.Errorf("%s is not a member, and no replica of that name runs", name)
 			}
 		}
-		if p.Now.Configuration.At == 0 {
+		if p.Current.Configuration.At == 0 {
 			return errors.New("the first members are not in the log yet")
 		}
 		return nil

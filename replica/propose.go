@@ -175,7 +175,7 @@ func (s *service) appendBundles(to []node.Question, list []*proposal) []node.Que
 		s.proposals.CountUnanswered(len(bundled))
 		submit := paxos.Submit{Key: first.key, Body: s.bodyOf(first, commands), Ticks: first.ticks,
 			UntilChosen: first.isInternal}
-		to = append(to, node.Question{Envelope: s.Envelope(submit), Told: func(e paxos.Envelope, err error) {
+		to = append(to, node.Question{Envelope: s.Envelope(submit), Callback: func(e paxos.Envelope, err error) {
 			s.proposals.CountUnanswered(-len(bundled))
 			answerAll(bundled, e, err)
 		}})
@@ -212,7 +212,7 @@ var partErrors = [...]error{
 func answerAll(bundled []*proposal, e paxos.Envelope, err error) {
 	settled, _ := e.Message.(paxos.Settled)
 	var common answer
-	switch failure := serve.FateError(&settled, ""); {
+	switch failure := serve.OutcomeError(&settled, ""); {
 	case err != nil:
 		common.err = unknownError(fmt.Errorf("%w: %w", ErrClosed, err))
 	case settled.Fate == paxos.FatePending:

@@ -35,8 +35,8 @@ type Replica struct {
 	isOpen          atomic.Bool  // Open has succeeded
 	proposalPool    sync.Pool    // of *proposal
 	log             *logrus.Entry
-	initial         snapshot.Single // the machine's state before the first command
-	initialInMemory memoryState     // see initialState
+	initial         snapshot.ChecksummedFile // the machine's state before the first command
+	initialInMemory memoryState              // see initialState
 	keyLife         time.Duration
 	name            string
 	isReader        bool
@@ -95,7 +95,7 @@ func open(env assembly.Environment, c *Config, machine any) (*Replica, error) {
 		log.Warn(warning)
 	}
 	r := &Replica{settings: s.Common, failed: make(chan struct{}), log: log, keyLife: c.KeyLife,
-		name: s.Name, isReader: c.Reader, initial: snapshot.NewSingle(env.Disk,
+		name: s.Name, isReader: c.Reader, initial: snapshot.NewChecksummedFile(env.Disk,
 			filepath.Join(s.Common.Data, "initial"))}
 	r.closing, r.beginClosing = context.WithCancel(context.Background())
 	var once sync.Once

@@ -24,7 +24,7 @@ esac
 
 # What is counted: the package, its benchmark, and what one of its laps is.
 paths=(
-  "./internal/frontend/rest BenchmarkHot/put all nodes of a small cluster: a put over REST"
+  "./internal/frontend/rest BenchmarkPutAndGetOverHTTP/put all nodes of a small cluster: a put over REST"
   "./internal/session BenchmarkCommand/users=512 a client service's session: a command of 512 that wait"
   "./proposer BenchmarkASlot a proposer: a slot of 64 commands"
   "./acceptor BenchmarkASlot an acceptor: a slot of 64 commands"

@@ -16,7 +16,7 @@ func BenchmarkTurns(b *testing.B) {
 	ballot := paxos.Ballot{Number: 1, Proposer: "proposer1", Start: 1}
 	for _, id := range testSeeds().Acceptors {
 		j.Wrote(id, 1, []paxos.Record{paxos.PromisedRecord{Ballot: ballot}})
-		j.Said(id, 1, nil)
+		j.Sent(id, 1, nil)
 	}
 	b.ReportAllocs()
 	turns := 0
@@ -26,7 +26,7 @@ func BenchmarkTurns(b *testing.B) {
 		envelope := func(id paxos.NodeID, m paxos.Message) paxos.Envelope {
 			return paxos.Envelope{From: id, Message: m}
 		}
-		j.Said("proposer1", 1, []paxos.Envelope{envelope("proposer1", a), envelope("proposer1", a),
+		j.Sent("proposer1", 1, []paxos.Envelope{envelope("proposer1", a), envelope("proposer1", a),
 			envelope("proposer1", a)})
 		records := []paxos.Record{paxos.AcceptedRecord(a)}
 		votes := learnMessage("acceptor1", ballot, slot, v).Votes
@@ -38,7 +38,7 @@ func BenchmarkTurns(b *testing.B) {
 		results := outcomes(slot, v)
 		for _, id := range []paxos.NodeID{"learner1", "learner2"} {
 			j.Applied(id, 0, paxos.Entry{Slot: slot, Ballot: ballot, Value: v}, results)
-			j.Said(id, 0, []paxos.Envelope{envelope(id, paxos.Notify{Applied: slot + 1, Outcomes: results})})
+			j.Sent(id, 0, []paxos.Envelope{envelope(id, paxos.Notify{Applied: slot + 1, Outcomes: results})})
 		}
 		turns += 6
 	}

@@ -166,7 +166,7 @@ func TestMemberMustNotWriteASecondIdentity(t *testing.T) {
 
 func TestNodeMustSendUnderItsOwnID(t *testing.T) {
 	s := newLiveCluster(t)
-	s.Said("learner1", 1, []paxos.Envelope{{From: "learner2", Message: paxos.Notify{Applied: 1}}})
+	s.Sent("learner1", 1, []paxos.Envelope{{From: "learner2", Message: paxos.Notify{Applied: 1}}})
 	s.wantObjections(Identity)
 }
 

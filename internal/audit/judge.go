@@ -139,9 +139,9 @@ func (j *Judge) Wrote(node paxos.NodeID, process uint64, records []paxos.Record)
 	}
 }
 
-// Said reports all messages that a turn sends, and ends the turn. Call it after Wrote, and after reporting what the
+// Sent reports all messages that a turn sends, and ends the turn. Call it after Wrote, and after reporting what the
 // turn has applied.
-func (j *Judge) Said(node paxos.NodeID, process uint64, sent []paxos.Envelope) {
+func (j *Judge) Sent(node paxos.NodeID, process uint64, sent []paxos.Envelope) {
 	p := j.process(node, process)
 	var seen broadcastFilter
 	for i := range sent {
@@ -163,7 +163,7 @@ func (j *Judge) Turned(node paxos.NodeID, process uint64, records []paxos.Record
 	if len(records) > 0 {
 		j.Wrote(node, process, records)
 	}
-	j.Said(node, process, sent)
+	j.Sent(node, process, sent)
 }
 
 // Chosen returns the value that the judge has seen chosen in a slot, and whether there is one.

@@ -13,24 +13,24 @@ import (
 // Onlooker checks a running cluster from the nodes' answers to one or more polls. It sees less than a Judge: it sees no
 // individual votes, and only the events that the nodes still keep.
 type Onlooker struct {
-	acceptors map[paxos.NodeID]Shown
+	acceptors map[paxos.NodeID]AcceptorStatus
 	processes map[string]*observedProcess
 	values    map[paxos.Slot]observedValue
 	compared  map[paxos.Slot]bool
 
 	objections []Objection
-	counts     ShownCounts
+	counts     OnlookerCounts
 }
 
-// Shown is the state that an acceptor reports. All of it was durable when it was reported.
-type Shown struct {
+// AcceptorStatus is the state that an acceptor reports. All of it was durable when it was reported.
+type AcceptorStatus struct {
 	Store          paxos.StoreID
 	Promise        paxos.Ballot
 	Floor, Highest paxos.Slot
 }
 
-// ShownEvent is a protocol event from /view-logs. Its ballot has no start id.
-type ShownEvent struct {
+// LoggedEvent is a protocol event from /view-logs. Its ballot has no start id.
+type LoggedEvent struct {
 	Number uint64
 	Kind   string
 	Ballot string
@@ -72,8 +72,8 @@ type observedValue struct {
 	by     paxos.NodeID
 }
 
-// ShownCounts says how much an Onlooker has seen.
-type ShownCounts struct {
+// OnlookerCounts says how much an Onlooker has seen.
+type OnlookerCounts struct {
 	Events   int `json:"events"`   // distinct events
 	Promises int `json:"promises"` // promises and votes among the events
 	States   int `json:"states"`   // reported states of acceptors
@@ -83,7 +83,7 @@ type ShownCounts struct {
 
 // NewOnlooker returns an Onlooker that has seen nothing.
 func NewOnlooker() *Onlooker {
-	return &Onlooker{acceptors: map[paxos.NodeID]Shown{}, processes: map[string]*observedProcess{},
+	return &Onlooker{acceptors: map[paxos.NodeID]AcceptorStatus{}, processes: map[string]*observedProcess{},
 		values: map[paxos.Slot]observedValue{}, compared: map[paxos.Slot]bool{}}
 }
 
@@ -95,7 +95,7 @@ func (o *Onlooker) addObjection(checker string, node paxos.NodeID, slot paxos.Sl
 
 // Acceptor checks a member's current state. Its promise, floor and highest slot must not decrease while it has the same
 // disk (promise-regress, below-floor, highest).
-func (o *Onlooker) Acceptor(id paxos.NodeID, now Shown) {
+func (o *Onlooker) Acceptor(id paxos.NodeID, now AcceptorStatus) {
 	o.counts.States++
 	now.Highest = max(now.Highest, now.Floor-min(now.Floor, 1))
 	old, had := o.acceptors[id]
@@ -119,7 +119,7 @@ func (o *Onlooker) Acceptor(id paxos.NodeID, now Shown) {
 // acceptor's ballots must not decrease (promise-regress), and a learner's applied slots must increase (applied-chosen).
 // Event does not compare different processes, because an event is shown before its record is on disk, and a crash may
 // lose both.
-func (o *Onlooker) Event(id paxos.NodeID, process string, e ShownEvent) {
+func (o *Onlooker) Event(id paxos.NodeID, process string, e LoggedEvent) {
 	r := o.processes[string(id)+" "+process]
 	if r == nil {
 		r = &observedProcess{}
@@ -175,4 +175,4 @@ func (o *Onlooker) Chosen(learner paxos.NodeID, e paxos.Entry) {
 func (o *Onlooker) Objections() []Objection { return o.objections }
 
 // Counts returns the counts so far.
-func (o *Onlooker) Counts() ShownCounts { return o.counts }
+func (o *Onlooker) Counts() OnlookerCounts { return o.counts }

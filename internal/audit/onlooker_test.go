@@ -11,23 +11,23 @@ import (
 // the rules that it must report as violated. An event is {number, kind, ballot, slot}.
 
 func TestOnlookerReportsDecreasingPromisesAndSlots(t *testing.T) {
-	before := Shown{Store: 7, Promise: ballotOf(5, 1), Floor: 10, Highest: 20}
+	before := AcceptorStatus{Store: 7, Promise: ballotOf(5, 1), Floor: 10, Highest: 20}
 	for name, c := range map[string]struct {
-		change   func(*Shown)
+		change   func(*AcceptorStatus)
 		checkers []string
 	}{
-		"nothing":                    {func(*Shown) {}, nil},
-		"all rise":                   {func(s *Shown) { s.Promise, s.Floor, s.Highest = ballotOf(6, 1), 11, 21 }, nil},
-		"a lower promise":            {func(s *Shown) { s.Promise = ballotOf(4, 1) }, []string{PromiseRegress}},
-		"a lower proposer":           {func(s *Shown) { s.Promise.Proposer = "a" }, []string{PromiseRegress}},
-		"a lower floor":              {func(s *Shown) { s.Floor = 9 }, []string{BelowFloor}},
-		"a lower highest slot":       {func(s *Shown) { s.Highest = 19 }, []string{Highest}},
-		"truncation counts as votes": {func(s *Shown) { s.Floor, s.Highest = 21, 0 }, nil},
-		"another disk may be lower":  {func(s *Shown) { *s = Shown{Store: 8} }, nil},
+		"nothing":                    {func(*AcceptorStatus) {}, nil},
+		"all rise":                   {func(s *AcceptorStatus) { s.Promise, s.Floor, s.Highest = ballotOf(6, 1), 11, 21 }, nil},
+		"a lower promise":            {func(s *AcceptorStatus) { s.Promise = ballotOf(4, 1) }, []string{PromiseRegress}},
+		"a lower proposer":           {func(s *AcceptorStatus) { s.Promise.Proposer = "a" }, []string{PromiseRegress}},
+		"a lower floor":              {func(s *AcceptorStatus) { s.Floor = 9 }, []string{BelowFloor}},
+		"a lower highest slot":       {func(s *AcceptorStatus) { s.Highest = 19 }, []string{Highest}},
+		"truncation counts as votes": {func(s *AcceptorStatus) { s.Floor, s.Highest = 21, 0 }, nil},
+		"another disk may be lower":  {func(s *AcceptorStatus) { *s = AcceptorStatus{Store: 8} }, nil},
 	} {
 		o := NewOnlooker()
 		o.Acceptor("acceptor1", before)
-		o.Acceptor("acceptor2", Shown{Store: 7})
+		o.Acceptor("acceptor2", AcceptorStatus{Store: 7})
 		now := before
 		c.change(&now)
 		o.Acceptor("acceptor1", now)
@@ -48,21 +48,21 @@ func wantOnlookerObjections(t *testing.T, name string, o *Onlooker, checkers ...
 
 func TestOnlookerChecksTheOrderOfEvents(t *testing.T) {
 	for name, c := range map[string]struct {
-		events   []ShownEvent
+		events   []LoggedEvent
 		checkers []string
 	}{
-		"promises and votes that rise": {[]ShownEvent{{1, "promise", "9.proposer1", 1}, {2, "accepted", "9.proposer1", 1}, {3, "promise", "10.proposer1", 1}, {4, "promise", "10.proposer2", 1}}, nil},
-		"a vote below a promise":       {[]ShownEvent{{1, "promise", "10.proposer1", 1}, {2, "accepted", "9.proposer3", 1}}, []string{PromiseRegress}},
-		"a promise below a promise":    {[]ShownEvent{{1, "promise", "9.proposer2", 1}, {2, "promise", "9.proposer1", 1}}, []string{PromiseRegress}},
-		"a repeated event": {[]ShownEvent{{1, "promise", "9.proposer1", 1},
+		"promises and votes that rise": {[]LoggedEvent{{1, "promise", "9.proposer1", 1}, {2, "accepted", "9.proposer1", 1}, {3, "promise", "10.proposer1", 1}, {4, "promise", "10.proposer2", 1}}, nil},
+		"a vote below a promise":       {[]LoggedEvent{{1, "promise", "10.proposer1", 1}, {2, "accepted", "9.proposer3", 1}}, []string{PromiseRegress}},
+		"a promise below a promise":    {[]LoggedEvent{{1, "promise", "9.proposer2", 1}, {2, "promise", "9.proposer1", 1}}, []string{PromiseRegress}},
+		"a repeated event": {[]LoggedEvent{{1, "promise", "9.proposer1", 1},
 			{2, "promise", "10.proposer1", 1}, {1, "promise", "9.proposer1", 1}}, nil},
-		"a refusal of a lower ballot": {[]ShownEvent{{1, "promise", "9.proposer1", 1}, {2, "nack", "2.proposer1", 0}},
+		"a refusal of a lower ballot": {[]LoggedEvent{{1, "promise", "9.proposer1", 1}, {2, "nack", "2.proposer1", 0}},
 			nil},
-		"slots upwards": {[]ShownEvent{{1, "applied", "", 1}, {2, "applied", "", 2},
+		"slots upwards": {[]LoggedEvent{{1, "applied", "", 1}, {2, "applied", "", 2},
 			{3, "catch-up", "", 9}, {4, "applied", "", 10}}, nil},
-		"a slot again": {[]ShownEvent{{1, "applied", "", 2}, {2, "applied", "", 2}},
+		"a slot again": {[]LoggedEvent{{1, "applied", "", 2}, {2, "applied", "", 2}},
 			[]string{AppliedChosen}},
-		"no ballot": {[]ShownEvent{{1, "promise", "nine", 1}}, []string{Identity}},
+		"no ballot": {[]LoggedEvent{{1, "promise", "nine", 1}}, []string{Identity}},
 	} {
 		o := NewOnlooker()
 		for _, e := range c.events {
@@ -71,9 +71,9 @@ func TestOnlookerChecksTheOrderOfEvents(t *testing.T) {
 		wantOnlookerObjections(t, name, o, c.checkers...)
 	}
 	o := NewOnlooker()
-	o.Event("acceptor1", "first", ShownEvent{5, "promise", "9.proposer1", 1})
-	o.Event("acceptor1", "second", ShownEvent{1, "promise", "8.proposer1", 1})
-	o.Event("acceptor2", "first", ShownEvent{6, "promise", "7.proposer1", 1})
+	o.Event("acceptor1", "first", LoggedEvent{5, "promise", "9.proposer1", 1})
+	o.Event("acceptor1", "second", LoggedEvent{1, "promise", "8.proposer1", 1})
+	o.Event("acceptor2", "first", LoggedEvent{6, "promise", "7.proposer1", 1})
 	wantOnlookerObjections(t, "other processes", o)
 	if got := o.Counts(); got.Events != 3 || got.Promises != 3 {
 		t.Errorf("Counts() = %+v, want 3 events and 3 promises", got)

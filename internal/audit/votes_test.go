@@ -167,7 +167,7 @@ func TestProposalMustUseTheValueOfTheHighestBallot(t *testing.T) {
 			j.Turned(c.Acceptors[n-1], 1, []paxos.Record{paxos.AcceptedRecord(accept(ballot, 1, 1, v))}, nil)
 		}
 		propose := func(ballot paxos.Ballot, v paxos.Value) {
-			j.Said(ballot.Proposer, 1, []paxos.Envelope{{From: ballot.Proposer, Message: accept(ballot, 1, 1, v)}})
+			j.Sent(ballot.Proposer, 1, []paxos.Envelope{{From: ballot.Proposer, Message: accept(ballot, 1, 1, v)}})
 		}
 		promise := func(ballot paxos.Ballot, ns ...int) {
 			for _, n := range ns {

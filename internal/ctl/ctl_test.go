@@ -28,7 +28,7 @@ func TestMain(m *testing.M) {
 	if os.Getenv("BE_PAXOSCTL") == "1" || guard.IsGuard(os.Args) {
 		os.Exit(Main(os.Args, Streams{In: os.Stdin, Out: os.Stdout, Err: os.Stderr}))
 	}
-	testutil.CollectRarely()
+	testutil.ReduceGCFrequency()
 	os.Exit(m.Run())
 }
 

@@ -51,7 +51,7 @@ func TestImportedDumpsKeepTheirMeaning(t *testing.T) {
 	testutil.Must(t, err)
 	for path, want := range map[string]string{"locks/job": `"Flags":7`, "locks/job?raw": "one", "plain?raw": "two",
 		"values/a?raw": "three", "zero": `"Flags":0`} {
-		r, err := http.Get("http://" + c.Of(paxos.ClientRole)[0].Consul + "/v1/kv/" + path)
+		r, err := http.Get("http://" + c.NodesWithRole(paxos.ClientRole)[0].Consul + "/v1/kv/" + path)
 		testutil.Must(t, err)
 		body, err := io.ReadAll(r.Body)
 		if testutil.Must(t, err, r.Body.Close()); !strings.Contains(string(body), want) {

@@ -102,7 +102,7 @@ func (proxy *faultProxy) checkAcceptorsBlank() {
 	proxy.t.Helper()
 	c, err := proxy.cluster()
 	testutil.Must(proxy.t, err)
-	for _, n := range c.Of(paxos.AcceptorRole) {
+	for _, n := range c.NodesWithRole(paxos.AcceptorRole) {
 		if h, err := c.Health(proxy.t.Context(), n.ID); err != nil || !h.Cluster.IsZero() {
 			proxy.t.Fatalf("%s is not blank: %v, %v", n.ID, h.Cluster, err)
 		}

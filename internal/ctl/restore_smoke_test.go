@@ -33,12 +33,12 @@ import (
 // connect returns a client of the local cluster.
 func (sb *sandbox) connect() *client.Client {
 	sb.t.Helper()
-	opts, _, err := local.Saved(filepath.Join(sb.dir, "data"))
+	opts, _, err := local.LoadOptions(filepath.Join(sb.dir, "data"))
 	testutil.Must(sb.t, err)
 	cluster, err := local.New(opts)
 	testutil.Must(sb.t, err)
 	var endpoints []string
-	for _, n := range cluster.Of(paxos.ClientRole) {
+	for _, n := range cluster.NodesWithRole(paxos.ClientRole) {
 		endpoints = append(endpoints, n.Address)
 	}
 	c, err := client.New(endpoints)

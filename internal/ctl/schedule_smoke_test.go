@@ -54,7 +54,7 @@ func readLines(t *testing.T, path string) []string {
 // backups.Patience before it fails.
 func (s *loggedProcess) waitFor(t *testing.T, what string, condition func() bool) {
 	t.Helper()
-	for end := time.Now().Add(backups.Patience + testutil.Patience); !condition(); time.Sleep(10 * time.Millisecond) {
+	for end := time.Now().Add(backups.RetryPeriod + testutil.Patience); !condition(); time.Sleep(10 * time.Millisecond) {
 		if time.Now().After(end) {
 			t.Fatalf("timed out waiting for %s; standard error:\n%s", what, strings.Join(readLines(t, s.err), "\n"))
 		}

@@ -82,7 +82,7 @@ func TestServiceRunRegistersAProgramWhileItLives(t *testing.T) {
 
 	cluster, err := sb.cluster()
 	testutil.Must(t, err)
-	consul := "http://" + cluster.Of(paxos.ClientRole)[0].Consul + "/v1/agent/service/register"
+	consul := "http://" + cluster.NodesWithRole(paxos.ClientRole)[0].Consul + "/v1/agent/service/register"
 	request, err := http.NewRequest(http.MethodPut, consul, strings.NewReader(`{"Name":"db"}`))
 	testutil.Must(t, err)
 	response, err := http.DefaultClient.Do(request)

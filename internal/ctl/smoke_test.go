@@ -121,7 +121,7 @@ func (sb *sandbox) killAll() {
 
 // cluster returns the sandbox's local cluster, or an error if there is none.
 func (sb *sandbox) cluster() (*local.Cluster, error) {
-	opts, found, err := local.Saved(filepath.Join(sb.dir, "data"))
+	opts, found, err := local.LoadOptions(filepath.Join(sb.dir, "data"))
 	if err != nil || !found {
 		return nil, errors.Join(err, fs.ErrNotExist)
 	}
@@ -291,7 +291,7 @@ func (sb *sandbox) checkExit(cmd *exec.Cmd, code int, stderr func() string) {
 	if got := cmd.ProcessState.ExitCode(); got != code {
 		sb.t.Errorf("exit code %d, want %d:\n%s", got, code, stderr())
 	}
-	opts, _, err := local.Saved(filepath.Join(sb.dir, "data"))
+	opts, _, err := local.LoadOptions(filepath.Join(sb.dir, "data"))
 	if err != nil {
 		sb.t.Fatal(err)
 	}

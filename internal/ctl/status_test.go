@@ -96,11 +96,11 @@ func TestPrintedCommandLinesNameTheDirectory(t *testing.T) {
 		"paxosctl local start --data x":                 "paxosctl local start --data x",
 		"paxosctl tour says it, paxosctl nothing, not":  "paxosctl tour says it, paxosctl nothing, not",
 	} {
-		if got := env.Rewrite(text); got != want {
+		if got := env.AddClusterFlags(text); got != want {
 			t.Errorf("%s\nis %s\nwant %s", text, got, want)
 		}
 	}
-	if env.DataGiven = false; env.Rewrite("paxosctl status") != "paxosctl status" {
+	if env.DataGiven = false; env.AddClusterFlags("paxosctl status") != "paxosctl status" {
 		t.Error("the hint names a directory that was not given")
 	}
 	if got := run(t.Context(), nil, "del", "a", "b", "--data", "my data"); !strings.Contains(got.stderr,

@@ -75,7 +75,7 @@ func startForeignServer(t *testing.T) *foreignServer {
 	c, err := local.New(options)
 	testutil.Must(t, err)
 	disk := c.DataDir("m1-acceptor")
-	testutil.Must(t, os.MkdirAll(disk, 0o700), wal.WriteIdentity(wal.OS(), disk, wal.Stored{Identity: paxos.Identity{
+	testutil.Must(t, os.MkdirAll(disk, 0o700), wal.WriteIdentity(wal.OS(), disk, wal.StoredIdentity{Identity: paxos.Identity{
 		Standing: paxos.Forming, Cluster: id, Node: "m1-acceptor", Store: 1}}))
 	for name, text := range map[string]string{
 		"paxos-data/local.json": fmt.Sprintf(`{"port_offset":%d,"machines":1}`, options.PortOffset),
@@ -86,7 +86,7 @@ func startForeignServer(t *testing.T) *foreignServer {
 	} {
 		testutil.Must(t, os.WriteFile(name, []byte(text), 0o600))
 	}
-	s := &foreignServer{address: c.Of(paxos.ClientRole)[0].Address}
+	s := &foreignServer{address: c.NodesWithRole(paxos.ClientRole)[0].Address}
 	server := &http.Server{Handler: http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		if s.requests.Add(1); r.Header.Get(client.HeaderCluster) != id.String() {
 			s.withoutClusterID.Add(1)

@@ -32,7 +32,7 @@ func TestALocalClusterSpeaksTLS(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	addr := c.Of("client")[0].Address
+	addr := c.NodesWithRole("client")[0].Address
 	if got := run(t.Context(), nil, "get", "color", "--endpoints", addr); got.code != ExitUsage ||
 		!strings.Contains(got.stderr, "--tls-ca FILE") {
 		t.Errorf("without TLS: %v", got)

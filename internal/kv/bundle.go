@@ -63,8 +63,8 @@ func AppendBundle(b []byte, parts Bundle) []byte {
 	return b
 }
 
-// Commands returns the number of parts if body is a bundle, and otherwise 1.
-func Commands(body []byte) int {
+// CountCommands returns the number of parts if body is a bundle, and otherwise 1.
+func CountCommands(body []byte) int {
 	if _, body = withoutUser(body); !isBundle(body) {
 		return 1
 	}

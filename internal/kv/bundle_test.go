@@ -59,13 +59,13 @@ func TestBundleMatchesSeparateCommands(t *testing.T) {
 				Body: kv.Encode(parts)}
 			var alone []paxos.Command
 			for i, p := range parts {
-				if !kv.MayBundle(p.Key, p.Body) || kv.Commands(p.Body) != 1 {
+				if !kv.MayBundle(p.Key, p.Body) || kv.CountCommands(p.Body) != 1 {
 					t.Fatalf("%q cannot be bundled", p.Body)
 				}
 				alone = append(alone, paxos.Command{Session: 1, Sequence: sequence + paxos.Sequence(i),
 					Admitted: bundled.m.Applied(), Key: p.Key, Body: p.Body})
 			}
-			if n := kv.Commands(bundle.Body); n != len(parts) || kv.Check(bundle) != nil {
+			if n := kv.CountCommands(bundle.Body); n != len(parts) || kv.Check(bundle) != nil {
 				t.Fatalf("a bundle of %d parts counts as %d; Check = %v", len(parts), n, kv.Check(bundle))
 			}
 			outcome := bundled.applyOne(time, bundle)

@@ -20,12 +20,12 @@ type History struct {
 func (m *Machine) Chores(now paxos.LogTime, keep History) [][]byte {
 	var bodies [][]byte
 	if revision := m.compactable(keep); revision > m.compacted {
-		bodies = append(bodies, Encode(Compact{Revision: revision, Kept: true}))
+		bodies = append(bodies, Encode(Compact{Revision: revision, Automatic: true}))
 	} else if m.Version() >= paxos.LimitVersion && m.needsSweep() {
-		bodies = append(bodies, Encode(Compact{Kept: true})) // an idle cluster needs this slot to free its history
+		bodies = append(bodies, Encode(Compact{Automatic: true})) // an idle cluster needs this slot to free its history
 	}
 	trees.Of(m.leaseTable.due).Scan(func(l *lease) bool {
-		if l.due > now || len(bodies) == rsm.MostChores {
+		if l.due > now || len(bodies) == rsm.MaxChores {
 			return false
 		}
 		bodies = append(bodies, Encode(Expire{l.id, l.renewal, l.due}))

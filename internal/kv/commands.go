@@ -135,7 +135,7 @@ func Encode(command any) []byte {
 		b = codec.PutUint(codec.PutUint(codec.PutID(b, c.ID), c.Renewal), c.Due)
 	case Compact:
 		b[1] = opCompact
-		b = codec.PutBool(codec.PutUint(b, c.Revision), c.Kept)
+		b = codec.PutBool(codec.PutUint(b, c.Revision), c.Automatic)
 	case Acquire:
 		b[1] = opAcquire
 		b = codec.PutBytes(append(b, byte(c.Queue)), c.Name)

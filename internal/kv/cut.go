@@ -12,7 +12,7 @@ import (
 // v.
 func FirstCommands(v paxos.Value, n int) paxos.Value {
 	for i, c := range v.Commands {
-		count := Commands(c.Body)
+		count := CountCommands(c.Body)
 		if n >= count {
 			n -= count
 			continue

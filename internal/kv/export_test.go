@@ -10,10 +10,10 @@ import (
 	"paxos/paxos"
 )
 
-// Rewrite decodes a body and encodes it again. The bytes that name its user stay as they are.
-func Rewrite(body []byte) ([]byte, error) {
+// Reencode decodes a body and encodes it again. The bytes that name its user stay as they are.
+func Reencode(body []byte) ([]byte, error) {
 	if identity, command := withoutUser(body); identity.User != "" {
-		again, err := Rewrite(command)
+		again, err := Reencode(command)
 		return slices.Concat(body[:len(body)-len(command)], again), err
 	}
 	o, err := decode(body)
@@ -42,14 +42,14 @@ func (m *Machine) LimitSessions(results, sessions int) {
 	m.layer.Bounds.Results, m.layer.Bounds.Sessions = results, sessions
 }
 
-// Swept returns the number of changes (puts and deletions) that are compacted, but that reads still need.
-func (v *View) Swept() int { return v.History() - v.changes.length() }
+// SweptChangeCount returns the number of changes (puts and deletions) that are compacted, but that reads still need.
+func (v *View) SweptChangeCount() int { return v.ChangeCount() - v.changes.length() }
 
-// History returns the number of changes in the state.
-func (v *View) History() int { return trees.Of(v.keys).Len() + v.oldChanges }
+// ChangeCount returns the number of changes in the state.
+func (v *View) ChangeCount() int { return trees.Of(v.keys).Len() + v.oldChanges }
 
-// Plain reports whether a body is a plain command (only puts, see plainTxn), and returns its puts.
-func Plain(body []byte) (puts []Put, read, ok bool) {
+// ParsePlain reports whether a body is a plain command (only puts, see plainTxn), and returns its puts.
+func ParsePlain(body []byte) (puts []Put, read, ok bool) {
 	p, _, ok := readPlain(body, nil)
 	for _, put := range p.puts {
 		puts = append(puts, Put{Key: string(put.key), Value: string(put.value)})
@@ -65,9 +65,9 @@ func (m *Machine) ResetFreshBytes() {
 	m.log.SetHeader(&h, &codec.Reader{})
 }
 
-// ShareHashes limits idempotency keys to n different hashes, a power of two, until the test ends. The test must not be
+// ForceHashCollisions limits idempotency keys to n different hashes, a power of two, until the test ends. The test must not be
 // parallel.
-func ShareHashes(t interface{ Cleanup(func()) }, n uint32) {
+func ForceHashCollisions(t interface{ Cleanup(func()) }, n uint32) {
 	own := rsm.HashMask
 	t.Cleanup(func() { rsm.HashMask = own })
 	rsm.HashMask = n - 1

@@ -140,8 +140,8 @@ func (s Span) Split() (parts []Span) {
 	return append(parts, s)
 }
 
-// MostParts is the largest number of spans that Split returns.
-const MostParts = 2*len(reservedAreas) + 1
+// MaxSplitSpans is the largest number of spans that Split returns.
+const MaxSplitSpans = 2*len(reservedAreas) + 1
 
 // Flat is a transaction of a front end with a flat space of names. Its keys and spans are those of FlatKey and
 // FlatSpan, or of an Annotation. A span leaves out hidden keys, unless it begins with one. Its ranges may have a Sort

@@ -70,7 +70,7 @@ func checkOutcomes(state interface {
 func TestIdempotencyKeysAreIsolatedBetweenStates(t *testing.T) {
 	for _, hashes := range []uint32{1, 8, 1 << 31} {
 		t.Run(fmt.Sprint(hashes), func(t *testing.T) {
-			kv.ShareHashes(t, hashes)
+			kv.ForceHashCollisions(t, hashes)
 			var readers errgroup.Group
 			defer func() { _ = readers.Wait() }() // before the cleanup restores the hashes
 			newKeyTestbed := func(m *kv.Machine, slots map[int]paxos.Slot) *keyTestbed {

@@ -3,4 +3,4 @@ package kv_test
 import "paxos/test/support/testutil"
 
 // These tests allocate much and keep little, so they run faster with fewer garbage collections.
-func init() { testutil.CollectRarely() }
+func init() { testutil.ReduceGCFrequency() }

@@ -50,7 +50,7 @@ func (m *Machine) recordKeys(own, burnt *rsm.KeyNote) {
 // Keys that users chose, unlike those that a client library generates, are never forgotten early: one heavy writer
 // could otherwise make another user's retry apply twice.
 func (m *Machine) checkKeyCapacity(key string) *Failure {
-	c := m.layer.Crowding(key)
+	c := m.layer.CheckKeyRoom(key)
 	switch {
 	case c == nil:
 		return nil

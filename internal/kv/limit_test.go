@@ -113,7 +113,7 @@ func TestFullStateAcceptsRetryAfterDelete(t *testing.T) {
 		t.Errorf("deleting takes the state to %d bytes, but the limit is %d", bytes, limit)
 	}
 	f.applyMaintenance(kv.History{Bytes: limit / 2})
-	f.applyOne(2, paxos.Command{Sequence: 1, Body: f.m.ForgetLast()})
+	f.applyOne(2, paxos.Command{Sequence: 1, Body: f.m.CompactLastRevision()})
 	if code := f.applyWithKey("key", kv.EncodePut("k", nil)); code != "" || f.m.Sizes().Keys != 1 {
 		t.Errorf("after a delete the put gets %q, and the state has %+v", code, f.m.Sizes())
 	}

@@ -128,7 +128,7 @@ func (o *operation) traits() rsm.Traits {
 	case Expire, Limit, MoveValues:
 		return rsm.Traits{Idempotent: true}
 	case Compact:
-		return rsm.Traits{Idempotent: c.Kept}
+		return rsm.Traits{Idempotent: c.Automatic}
 	}
 	traits := rsm.TraitsOf(o.other)
 	traits.Parts = len(o.parts)
@@ -296,7 +296,7 @@ func (m *Machine) perform(at paxos.Outcome, o any) Result {
 	case Expire:
 		m.expire(o)
 	case Compact:
-		if o.Kept && o.Revision == m.revision+1 && m.Version() >= paxos.OwnersVersion {
+		if o.Automatic && o.Revision == m.revision+1 && m.Version() >= paxos.OwnersVersion {
 			m.revision++ // a revision without changes, so that the one before it can be compacted
 		}
 		m.hasCompact = true
@@ -332,7 +332,7 @@ func leaseResult(l *lease, fail *Failure) Result {
 // compact only raises the revision below which reads fail. sweep frees the memory later.
 func (s *store) compact(c Compact) *Failure {
 	if c.Revision <= s.compacted {
-		if c.Kept {
+		if c.Automatic {
 			return nil
 		}
 		return failure(FailCompacted, "revision %d is compacted already", s.compacted)

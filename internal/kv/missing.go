@@ -112,8 +112,8 @@ func (v *View) CopyOf(key string, revision Revision, hash uint64) string {
 	return ""
 }
 
-// Without returns the state without some keys, and without any history. Only a new cluster may begin with it.
-func (v *View) Without(keys []string) *View {
+// WithoutKeys returns the state without some keys, and without any history. Only a new cluster may begin with it.
+func (v *View) WithoutKeys(keys []string) *View {
 	next := v.thaw()
 	for _, key := range keys {
 		next.remove(next.get(key))

@@ -200,8 +200,8 @@ type Expire struct {
 // they compact on their own, to bound their memory. A revision that is already compacted is then ignored, and is not a
 // failure.
 type Compact struct {
-	Revision Revision
-	Kept     bool
+	Revision  Revision
+	Automatic bool
 }
 
 // Queue selects locks or elections. Both are queues of contenders, and differ only in the prefix of their keys.
@@ -252,24 +252,24 @@ func (f *Failure) Error() string { return f.Detail }
 
 // The codes of failures.
 const (
-	FailCompacted     = "compacted"       // the revision is below the history
-	FailFuture        = "future-revision" // the revision is not reached yet
-	FailNoLease       = "no-lease"        // there is no such lease
-	FailLeaseExists   = "lease-exists"
-	FailTTL           = "bad-ttl"
-	FailNoKey         = "no-key"        // KeepValue or KeepLease of a missing key
-	FailDuplicateKey  = "duplicate-key" // one transaction would put a key twice
-	FailNotANumber    = "not-a-number"
-	FailOverflow      = "overflow"
-	FailNotAList      = "not-a-list"
-	FailTooLarge      = "value-too-large"  // a list would outgrow its limit
-	FailResult        = "result-too-large" // reads in a command give more than MaxResult
-	FailWork          = "too-much-work"    // a transaction looks at more than MaxWork keys
-	FailKeys          = "too-many-keys"    // the table of idempotency keys is full
-	FailFull          = "disk-full"        // the state is over its Limit; any lack of space has this code
-	FailFenced        = "fenced"           // the lock is not held with that token
-	FailNotHeld       = "not-held"         // no key with that token, or it is not the first
-	FailNotADirectory = "not-a-queue"      // an invalid name, or a foreign key in the queue
+	FailCompacted    = "compacted"       // the revision is below the history
+	FailFuture       = "future-revision" // the revision is not reached yet
+	FailNoLease      = "no-lease"        // there is no such lease
+	FailLeaseExists  = "lease-exists"
+	FailTTL          = "bad-ttl"
+	FailNoKey        = "no-key"        // KeepValue or KeepLease of a missing key
+	FailDuplicateKey = "duplicate-key" // one transaction would put a key twice
+	FailNotANumber   = "not-a-number"
+	FailOverflow     = "overflow"
+	FailNotAList     = "not-a-list"
+	FailTooLarge     = "value-too-large"  // a list would outgrow its limit
+	FailResult       = "result-too-large" // reads in a command give more than MaxResult
+	FailWork         = "too-much-work"    // a transaction looks at more than MaxWork keys
+	FailKeys         = "too-many-keys"    // the table of idempotency keys is full
+	FailFull         = "disk-full"        // the state is over its Limit; any lack of space has this code
+	FailFenced       = "fenced"           // the lock is not held with that token
+	FailNotHeld      = "not-held"         // no key with that token, or it is not the first
+	FailNotAQueue    = "not-a-queue"      // an invalid name, or a foreign key in the queue
 
 	FailUnauthenticated = "unauthenticated"   // the user has no valid login
 	FailDenied          = "permission-denied" // the user may not do that

@@ -81,7 +81,7 @@ func TestPlainPathMatchesGeneralPath(t *testing.T) {
 		for i := range paxos.Sequence(40) {
 			txn, plain := g.nearlyPlain()
 			body := kv.Encode(txn)
-			puts, read, ok := kv.Plain(body)
+			puts, read, ok := kv.ParsePlain(body)
 			reads := txn.Then[len(txn.Then)-1].Range != nil
 			if ok != plain || ok && read != reads {
 				t.Fatalf("%s: parsed as plain: %v, with the puts %+v", formatTxn(txn), ok, puts)
@@ -91,7 +91,7 @@ func TestPlainPathMatchesGeneralPath(t *testing.T) {
 					t.Fatalf("%s: parsed the wrong puts %+v", formatTxn(txn), puts)
 				}
 			}
-			if _, _, ok := kv.Plain(generalBody(txn)); ok {
+			if _, _, ok := kv.ParsePlain(generalBody(txn)); ok {
 				t.Fatal("generalBody returned a plain command")
 			}
 			c := paxos.Command{Session: 1, Sequence: i, Body: body}
@@ -122,15 +122,15 @@ func TestPlainRefusesTruncatedOrOversizedBody(t *testing.T) {
 	}
 	body := put("key", "value")
 	for n := range body {
-		if _, _, ok := kv.Plain(body[:n]); ok {
+		if _, _, ok := kv.ParsePlain(body[:n]); ok {
 			t.Errorf("Plain accepts the first %d bytes of a body", n)
 		}
 	}
-	if _, _, ok := kv.Plain(append(body, 0)); ok {
+	if _, _, ok := kv.ParsePlain(append(body, 0)); ok {
 		t.Error("Plain accepts a trailing byte")
 	}
 	for _, body := range [][]byte{put(strings.Repeat("k", 1<<20), "v"), put("k", strings.Repeat("v", kv.MaxValue+1))} {
-		if _, _, ok := kv.Plain(body); ok {
+		if _, _, ok := kv.ParsePlain(body); ok {
 			t.Error("Plain accepts an oversized key or value")
 		}
 	}

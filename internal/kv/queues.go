@@ -132,13 +132,13 @@ func (s *store) holder(q Queue, name string, visits *int) (first *change) {
 func (v *View) acquire(a Acquire) Result {
 	prefix := a.Queue.prefix(a.Name)
 	if !isQueueName(a.Name) {
-		return Result{Failure: failure(FailNotADirectory, "%q is no name of a lock or an election", a.Name)}
+		return Result{Failure: failure(FailNotAQueue, "%q is no name of a lock or an election", a.Name)}
 	}
 	if len(a.Value) > MaxValue {
 		return Result{Failure: tooLarge(len(a.Value), MaxValue)}
 	}
 	if stray := v.firstStrayKey(prefix); stray != nil {
-		return Result{Failure: failure(FailNotADirectory, "%q is in the queue and is not the key of a lease", stray.key())}
+		return Result{Failure: failure(FailNotAQueue, "%q is in the queue and is not the key of a lease", stray.key())}
 	}
 	l := v.lease(a.Lease)
 	if l == nil {

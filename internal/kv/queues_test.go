@@ -146,7 +146,7 @@ func TestFencedWriteAppliesOnlyWhileLockIsHeld(t *testing.T) {
 func TestAcquireFailsOnStrayKeyInQueue(t *testing.T) {
 	d := newDriver(t)
 	d.mustApply(singlePut("locks/l/mine", "x"))
-	d.wantFailure(kv.FailNotADirectory, kv.Acquire{Name: "l", TTL: hour})
+	d.wantFailure(kv.FailNotAQueue, kv.Acquire{Name: "l", TTL: hour})
 	d.mustApply(kv.Acquire{Name: "l2", TTL: hour})
 	d.mustApply(kv.Txn{Then: []kv.Op{{Delete: &kv.Delete{Span: kv.Span{Key: "locks/l/mine"}}}}})
 	d.mustApply(kv.Acquire{Name: "l", TTL: hour})

@@ -2,8 +2,8 @@ package kv
 
 import "paxos/internal/rsm"
 
-// Raises reports whether a command's body is a Raise, the command that increases the cluster's version.
-func Raises(body []byte) bool {
+// IsRaise reports whether a command's body is a Raise, the command that increases the cluster's version.
+func IsRaise(body []byte) bool {
 	_, body = withoutUser(body)
-	return rsm.Raises(body)
+	return rsm.IsRaise(body)
 }

@@ -10,14 +10,14 @@ import (
 type Room struct {
 	Used    int
 	History int          // the part of Used that compaction can free
-	Most    int          // the limit; 0 if there is none
+	Limit   int          // the limit; 0 if there is none
 	Learner paxos.NodeID // the learner that has stated the limit
 	Flag    string       // the flag that sets the limit
 }
 
 // Exceeded reports whether the state is full, given whether it was full before. A full state must fall a little below
 // the limit (see Limit.Exceeded).
-func (r Room) Exceeded(wasFull bool) bool { return Limit{Bytes: r.Most}.Exceeded(r.Used, wasFull) }
+func (r Room) Exceeded(wasFull bool) bool { return Limit{Bytes: r.Limit}.Exceeded(r.Used, wasFull) }
 
 // MemoryRoom compares the state with Limit.Bytes.
 func (v *View) MemoryRoom() Room {
@@ -33,8 +33,8 @@ func (v *View) DiskRoomAt(learners []paxos.NodeID) Room {
 	r := Room{Used: v.storedBytes(), History: v.oldUsage.stored, Flag: "--stored-limit-bytes"}
 	for _, l := range v.limits {
 		counts := len(learners) == 0 || slices.Contains(learners, l.Learner)
-		if counts && l.DiskBytes > 0 && (r.Most == 0 || l.DiskBytes < r.Most) {
-			r.Most, r.Learner = l.DiskBytes, l.Learner
+		if counts && l.DiskBytes > 0 && (r.Limit == 0 || l.DiskBytes < r.Limit) {
+			r.Limit, r.Learner = l.DiskBytes, l.Learner
 		}
 	}
 	return r
@@ -43,7 +43,7 @@ func (v *View) DiskRoomAt(learners []paxos.NodeID) Room {
 // TightestRoom returns MemoryRoom or DiskRoom, whichever is fuller.
 func (v *View) TightestRoom() Room {
 	memory, disk := v.MemoryRoom(), v.DiskRoom()
-	if disk.Most > 0 && float64(disk.Used)/float64(disk.Most) > float64(memory.Used)/float64(memory.Most) {
+	if disk.Limit > 0 && float64(disk.Used)/float64(disk.Limit) > float64(memory.Used)/float64(memory.Limit) {
 		return disk
 	}
 	return memory
@@ -89,7 +89,7 @@ func (m *Machine) staysFull(room func() Room) bool {
 		return true
 	}
 	// The learners' maintenance commands (chores.go) compact earlier, but a burst of writes can outrun them.
-	for r = room(); r.Used > r.Most && r.History > recentHistory && m.compacted < m.revision; r = room() {
+	for r = room(); r.Used > r.Limit && r.History > recentHistory && m.compacted < m.revision; r = room() {
 		for m.compacted = m.gaps.next(m.compacted); m.needsSweep(); {
 			m.sweep(sweepBatch)
 		}
@@ -100,8 +100,8 @@ func (m *Machine) staysFull(room func() Room) bool {
 
 // overshoots reports whether the state is further beyond a limit than a transaction may take it.
 func (v *View) overshoots(r Room) bool {
-	excess := r.Used - overshoot - r.Most
-	return r.Most > 0 && excess > 0 && (!v.compacts() || excess > min(r.History, recentHistory))
+	excess := r.Used - overshoot - r.Limit
+	return r.Limit > 0 && excess > 0 && (!v.compacts() || excess > min(r.History, recentHistory))
 }
 
 // refuseGrowth returns the failure of a command that stores something while the state is full, or nil. A transaction
@@ -110,7 +110,7 @@ func (v *View) refuseGrowth() *Failure {
 	if v.full {
 		r := v.TightestRoom()
 		fail := failure(FailFull, "the state is full: it has %d bytes, and %s allows %d at %s",
-			r.Used, r.Flag, r.Most, r.Learner)
+			r.Used, r.Flag, r.Limit, r.Learner)
 		if v.ShouldMoveValues() {
 			fail.Detail += "; with --values disk, values would not count"
 		}
@@ -124,5 +124,5 @@ func (v *View) refuseGrowth() *Failure {
 		return nil
 	}
 	return failure(FailFull, "the state has no room for this transaction: %s allows %d at %s",
-		r.Flag, r.Most, r.Learner)
+		r.Flag, r.Limit, r.Learner)
 }

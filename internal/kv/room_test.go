@@ -19,7 +19,7 @@ func newDiskLimitTestbed(t *testing.T, limit int) *limitTestbed {
 	f := newLimitTestbed(t, 1<<20)
 	f.applyOne(2, maintenanceCommand(kv.Raise{Version: paxos.PacksVersion}))
 	own := kv.Limit{Learner: "l2", Bytes: 2 << 20, Compacts: true, DiskBytes: limit}
-	if f.applyOne(2, maintenanceCommand(own)); f.m.DiskRoom().Most != 0 {
+	if f.applyOne(2, maintenanceCommand(own)); f.m.DiskRoom().Limit != 0 {
 		t.Fatal("a state in memory has a limit on its disk")
 	}
 	f.applyOne(2, maintenanceCommand(kv.MoveValues{}))
@@ -54,7 +54,7 @@ func TestDiskLimitCompactsHistory(t *testing.T) {
 	for range 30 {
 		f.mustApply(singlePut("k", strings.Repeat("v", 1<<20)))
 	}
-	if r := f.m.DiskRoom(); r.Used > r.Most || r.History < 8<<20 {
+	if r := f.m.DiskRoom(); r.Used > r.Limit || r.History < 8<<20 {
 		t.Errorf("DiskRoom after overwrites = %+v, want it within the limit, with 8 MiB of history", r)
 	}
 }

@@ -152,7 +152,7 @@ func newFilledTestbed(t rapid.TB) *testbed {
 
 func TestSnapshotRoundTripDuringCompaction(t *testing.T) {
 	b := newFilledTestbed(t)
-	full := b.m.History()
+	full := b.m.ChangeCount()
 	for range 6 {
 		checkRoundTrip(t, b.m)
 		v, err := kv.Read(bytes.NewReader(b.encodedState()))
@@ -179,7 +179,7 @@ func TestSnapshotRoundTripDuringCompaction(t *testing.T) {
 			t.Fatal("the original and the restored machine freed their history differently")
 		}
 	}
-	if held := b.m.History(); held >= full || held < 100 || held > 120 {
+	if held := b.m.ChangeCount(); held >= full || held < 100 || held > 120 {
 		t.Errorf("the history has %d of %d changes left, want 100 to 120", held, full)
 	}
 }

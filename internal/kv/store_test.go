@@ -106,13 +106,13 @@ func TestChoresCompactExcessHistory(t *testing.T) {
 		t.Errorf("got %d chores, want none", n)
 	}
 	due := b.m.Chores(1, kv.History{Revisions: 30})
-	if len(due) != 1 || !bytes.Equal(due[0], kv.Encode(kv.Compact{Revision: 71, Kept: true})) {
+	if len(due) != 1 || !bytes.Equal(due[0], kv.Encode(kv.Compact{Revision: 71, Automatic: true})) {
 		t.Fatalf("Chores = %q, want a compaction to revision 71", due)
 	}
 	b.apply(1, paxos.Command{Sequence: 1, Body: due[0]}, paxos.Command{Sequence: 1, Body: due[0]})
 	b.apply(1)
-	if s := b.m.Sizes(); b.m.Compacted() != 71 || s.Revisions != 30 || b.m.History() > 32 { // one may wait for the next compaction
-		t.Errorf("Sizes = %+v with %d changes, want 30 revisions and at most 32 changes", s, b.m.History())
+	if s := b.m.Sizes(); b.m.Compacted() != 71 || s.Revisions != 30 || b.m.ChangeCount() > 32 { // one may wait for the next compaction
+		t.Errorf("Sizes = %+v with %d changes, want 30 revisions and at most 32 changes", s, b.m.ChangeCount())
 	}
 	for left := 10; b.m.Sizes().HistoryBytes > 500; left-- {
 		due := b.m.Chores(1, kv.History{Bytes: 500})

@@ -6,9 +6,9 @@ import (
 	"paxos/internal/rsm"
 )
 
-// Ahead is how far a new cluster's slots, revisions and lease ids jump if the clock cannot be used. It is four months
+// SuccessorJump is how far a new cluster's slots, revisions and lease ids jump if the clock cannot be used. It is four months
 // at 100,000 writes a second.
-const Ahead = rsm.Ahead
+const SuccessorJump = rsm.SkipMargin
 
 // A new cluster takes its first revision from a clock, so that it exceeds every revision that a lost cluster has
 // issued, even if that cluster was restored from the same state. There are two clocks. "Short" revisions count 100,000
@@ -36,7 +36,7 @@ func (v *View) Successor(now uint64) *View {
 		return v.successorAt(clock, now)
 	}
 	// The state is ahead of the clock. The milliseconds put a later successor of this state above an earlier one.
-	return v.successorAt(v.revision+Ahead+Revision(now/1000), now)
+	return v.successorAt(v.revision+SuccessorJump+Revision(now/1000), now)
 }
 
 // LongSuccessor is like Successor, but always has long revisions. Use it if a lost cluster had them.
@@ -46,7 +46,7 @@ func (v *View) LongSuccessor(now uint64) *View {
 
 func (v *View) successorAt(revision Revision, now uint64) *View {
 	next := v.thaw()
-	next.log.Succeed(now)
+	next.log.BeginNewCluster(now)
 	next.revision, next.compacted = revision, revision
 	next.lastLease = rsm.SkipTo(next.lastLease, now)
 	next.quota = quota{}
@@ -57,5 +57,5 @@ func (v *View) successorAt(revision Revision, now uint64) *View {
 // IsOfLostCluster reports whether r is a long revision, although the store was restored with short revisions. compacted
 // is the store's compacted revision. Such an r belongs to the store's past, not to its future.
 func (r Revision) IsOfLostCluster(compacted Revision) bool {
-	return r >= clockOrigin && r < 2*clockOrigin && compacted >= Ahead && compacted < FirstLongRevision
+	return r >= clockOrigin && r < 2*clockOrigin && compacted >= SuccessorJump && compacted < FirstLongRevision
 }

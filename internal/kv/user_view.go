@@ -20,8 +20,8 @@ func (v *View) As(identity Identity) (UserView, *Failure) {
 	return UserView{view: v, caller: c}, fail
 }
 
-// Whole returns the unrestricted View, if the user may read everything.
-func (u UserView) Whole() (*View, *Failure) {
+// Unrestricted returns the unrestricted View, if the user may read everything.
+func (u UserView) Unrestricted() (*View, *Failure) {
 	if u.caller.roles != nil {
 		return nil, failure(FailDenied, "user %q does not have the role %q, which may read everything", u.caller.name,
 			Root)
@@ -31,7 +31,7 @@ func (u UserView) Whole() (*View, *Failure) {
 
 // Users returns the users and roles, if the user may change them.
 func (u UserView) Users() (*Users, *Failure) {
-	if _, fail := u.Whole(); fail != nil {
+	if _, fail := u.Unrestricted(); fail != nil {
 		return nil, fail
 	}
 	return u.view.users, nil
@@ -159,7 +159,7 @@ func (u UserView) Status() UsersStatus {
 
 // RolesOf returns the roles of a user. Only Root may ask about other users.
 func (u UserView) RolesOf(name string) (roles []string, found bool, fail *Failure) {
-	if _, fail := u.Whole(); fail != nil && name != u.caller.name {
+	if _, fail := u.Unrestricted(); fail != nil && name != u.caller.name {
 		return nil, false, fail
 	}
 	roles, found = u.view.users.RolesOf(name)
@@ -169,7 +169,7 @@ func (u UserView) RolesOf(name string) (roles []string, found bool, fail *Failur
 // PermissionsOf returns the permissions of a role. The user must have that role, or the role Root.
 func (u UserView) PermissionsOf(role string) (list []Permission, found bool, fail *Failure) {
 	own, _ := u.view.users.RolesOf(u.caller.name)
-	if _, fail := u.Whole(); fail != nil && !slices.Contains(own, role) {
+	if _, fail := u.Unrestricted(); fail != nil && !slices.Contains(own, role) {
 		return nil, false, fail
 	}
 	list, found = u.view.users.PermissionsOf(role)

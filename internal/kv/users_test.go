@@ -231,7 +231,7 @@ func TestRightsAreTheSameOnEveryPathOfAPut(t *testing.T) {
 					a.Verdict != bundled[i].Verdict {
 					t.Fatalf("%q alone gives %q, and %q in a bundle", part.Body, a.Result, in)
 				}
-				puts, read, _ := kv.Plain(part.Body)
+				puts, read, _ := kv.ParsePlain(part.Body)
 				general := kv.Txn{Then: []kv.Op{{Put: &puts[0]}}}
 				if read {
 					general.Then = append(general.Then,

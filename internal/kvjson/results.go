@@ -8,8 +8,8 @@ import (
 	"paxos/paxos"
 )
 
-// ShownKey converts a key of the state machine to its JSON form. If omitValue is true, it omits the value.
-func ShownKey(k kv.KeyValue, omitValue bool) api.KV {
+// KeyToJSON converts a key of the state machine to its JSON form. If omitValue is true, it omits the value.
+func KeyToJSON(k kv.KeyValue, omitValue bool) api.KV {
 	out := api.KV{Key: k.Key, KeyBase64: api.BinaryKey(k.Key), Create: paxos.Number(k.Create), Mod: paxos.Number(k.Mod),
 		Version: paxos.Number(k.Version)}
 	if k.Lease != 0 {
@@ -27,18 +27,18 @@ func ShownKey(k kv.KeyValue, omitValue bool) api.KV {
 	return out
 }
 
-// ShownKeys applies [ShownKey] to a list.
-func ShownKeys(list []kv.KeyValue, omitValue bool) []api.KV {
+// KeysToJSON applies [KeyToJSON] to a list.
+func KeysToJSON(list []kv.KeyValue, omitValue bool) []api.KV {
 	out := make([]api.KV, len(list))
 	for i, k := range list {
-		out[i] = ShownKey(k, omitValue)
+		out[i] = KeyToJSON(k, omitValue)
 	}
 	return out
 }
 
-// ShownAnswers converts the responses to the operations ops to their JSON form. If ops is nil, as for a stored outcome,
+// ResponsesToJSON converts the responses to the operations ops to their JSON form. If ops is nil, as for a stored outcome,
 // all returned keys go into OpAnswer.Keys.
-func ShownAnswers(list []kv.Response, ops []kv.Op) []api.OpAnswer {
+func ResponsesToJSON(list []kv.Response, ops []kv.Op) []api.OpAnswer {
 	out := make([]api.OpAnswer, len(list))
 	for i, r := range list {
 		var op kv.Op
@@ -53,20 +53,20 @@ func ShownAnswers(list []kv.Response, ops []kv.Op) []api.OpAnswer {
 			if op.Txn != nil {
 				inner = Branch(*op.Txn, r.Txn.Succeeded)
 			}
-			a.Txn.Responses = ShownAnswers(r.Txn.Responses, inner)
+			a.Txn.Responses = ResponsesToJSON(r.Txn.Responses, inner)
 		case op.Put != nil:
-			a.Prev = ShownKeys(r.KVs, false)
+			a.Prev = KeysToJSON(r.KVs, false)
 		case op.Delete != nil:
-			a.Prev, a.Deleted = ShownKeys(r.KVs, false), paxos.Number(r.Count)
+			a.Prev, a.Deleted = KeysToJSON(r.KVs, false), paxos.Number(r.Count)
 		case (op.Increment != nil || op.Append != nil) && len(r.KVs) > 0:
-			key := ShownKey(r.KVs[0], op.Append != nil)
+			key := KeyToJSON(r.KVs[0], op.Append != nil)
 			a.Key, a.Count = &key, paxos.Number(r.Count)
 		default:
 			omitValue := op.Range != nil && op.Range.KeysOnly
 			if op.Range == nil && r.More && len(r.KVs) == 1 && r.KVs[0].Value == "" {
 				omitValue = true // usually an append, which omits the value
 			}
-			a.Keys, a.Count, a.More = ShownKeys(r.KVs, omitValue), paxos.Number(r.Count), r.More
+			a.Keys, a.Count, a.More = KeysToJSON(r.KVs, omitValue), paxos.Number(r.Count), r.More
 		}
 	}
 	return out

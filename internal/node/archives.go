@@ -13,8 +13,8 @@ import (
 )
 
 const (
-	// MostArchives is the maximum number of archives whose reports a learner keeps.
-	MostArchives = 8
+	// MaxArchives is the maximum number of archives whose reports a learner keeps.
+	MaxArchives = 8
 	// archiveRetention is how long after its follower's last report a learner still lists an archive and keeps the log
 	// for it.
 	archiveRetention = 24 * time.Hour
@@ -45,9 +45,9 @@ type archiveReport struct {
 
 func (r archiveReport) isOnTrial() bool { return r.at.Sub(r.first) < trialTime }
 
-// Note records a report, and reports whether there was room for it. A report whose Next is 0 updates only the problem
+// Record records a report, and reports whether there was room for it. A report whose Next is 0 updates only the problem
 // and the age of a known archive.
-func (a *Archives) Note(report api.Archive) bool {
+func (a *Archives) Record(report api.Archive) bool {
 	last, known := a.reports[report.Place]
 	if !known && !a.makeRoom(report) {
 		return false
@@ -68,7 +68,7 @@ func (a *Archives) makeRoom(report api.Archive) bool {
 	if a.reports == nil {
 		a.reports = map[string]archiveReport{}
 	}
-	if a.keepLog(); len(a.reports) < MostArchives {
+	if a.keepLog(); len(a.reports) < MaxArchives {
 		return true
 	}
 	victim := slices.MinFunc(slices.Collect(maps.Values(a.reports)), func(x, y archiveReport) int {

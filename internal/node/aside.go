@@ -14,10 +14,10 @@ import (
 // BeginAnew sets aside the data files of an acceptor or a learner (see wal.PutAside). The directory must not be in use.
 // Afterwards the disk is blank, or has the identity id if id is not nil.
 func BeginAnew(fsys wal.FS, dir string, id *paxos.Identity) error {
-	if err := wal.PutAside(fsys, dir, snapshot.Endings()...); err != nil || id == nil {
+	if err := wal.PutAside(fsys, dir, snapshot.FileSuffixes()...); err != nil || id == nil {
 		return err
 	}
-	return wal.WriteIdentity(fsys, dir, wal.Stored{Version: paxos.MembersVersion, Identity: *id})
+	return wal.WriteIdentity(fsys, dir, wal.StoredIdentity{Version: paxos.MembersVersion, Identity: *id})
 }
 
 // Stage saves the first state of a recovered cluster beside the learner's own files, and verifies it. Only then does it
@@ -37,7 +37,7 @@ func (d *LearnerDisk) Stage(body io.Reader, store paxos.StoreID) (snapshot.Impor
 // stage does the work of Stage. The keeper, which manages snapshot files, here writes to wal.Next: the set of files
 // that the next start switches to.
 func (d *LearnerDisk) stage(body io.Reader, store paxos.StoreID) (in snapshot.Imported, _ error) {
-	next := wal.Stored{Version: paxos.MembersVersion,
+	next := wal.StoredIdentity{Version: paxos.MembersVersion,
 		Identity: paxos.Identity{Standing: paxos.Member, Node: d.opts.Node, Store: store, Config: d.opts.Seeds}}
 	options := d.opts.keeperOptions(wal.Next(d.fs), d.dir)
 	options.Raise = func(version paxos.Number) error {

@@ -53,7 +53,7 @@ func (l *Loop) Ask(ctx context.Context, e paxos.Envelope, callback func(paxos.En
 // Question holds the arguments of one Ask, for AskAll and AskLater. Told is the callback.
 type Question struct {
 	Envelope paxos.Envelope
-	Told     func(paxos.Envelope, error)
+	Callback func(paxos.Envelope, error)
 }
 
 // AskAll is like Ask for several questions, which it queues at once if they fit. If it returns an error, only
@@ -62,7 +62,7 @@ func (l *Loop) AskAll(ctx context.Context, questions []Question) (taken int, err
 	var buf [64]Item // avoids an allocation; longer lists are rare
 	items := buf[:0]
 	for i := range questions {
-		items = append(items, l.newQuestionItem(&pendingQuestion{callback: questions[i].Told}, questions[i].Envelope))
+		items = append(items, l.newQuestionItem(&pendingQuestion{callback: questions[i].Callback}, questions[i].Envelope))
 	}
 	return l.inbox.putAll(ctx, items)
 }

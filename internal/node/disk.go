@@ -18,7 +18,7 @@ type Disk struct {
 	dir           string
 	opts          wal.Options
 	starts        uint64
-	identity      wal.Stored // the content of the identity file; zero if the disk is blank or mute
+	identity      wal.StoredIdentity // the content of the identity file; zero if the disk is blank or mute
 	journal       *wal.Journal
 	sharedJournal atomic.Pointer[wal.Journal] // the journal, for Stats, which any goroutine may call
 	positions     slotPositions
@@ -72,7 +72,7 @@ func OpenDiskInto(fsys wal.FS, dir string, node paxos.NodeID, opts wal.Options, 
 		return d, state, nil
 	}
 	stored.Starts++
-	if err := wal.Restart(fsys, dir, stored); err != nil {
+	if err := wal.WriteIdentityAtStart(fsys, dir, stored); err != nil {
 		return nil, Found{}, fmt.Errorf("identity in %s: %w", dir, err)
 	}
 	d.starts = stored.Starts
@@ -216,7 +216,7 @@ func versionOf(records []paxos.Record) (version paxos.Number) {
 
 func (d *Disk) keepIdentity(id paxos.Identity) error {
 	d.starts = max(d.starts, 1)
-	stored := wal.Stored{Starts: d.starts, Version: d.identity.Version, Identity: id}
+	stored := wal.StoredIdentity{Starts: d.starts, Version: d.identity.Version, Identity: id}
 	if id.Configuration != nil {
 		stored.Version = max(stored.Version, paxos.MembersVersion)
 	}
@@ -229,7 +229,7 @@ func (d *Disk) keepIdentity(id paxos.Identity) error {
 	return d.openJournal(id, func(paxos.Record) {}) // a new journal has no records to replay
 }
 
-func (d *Disk) write(stored wal.Stored) error {
+func (d *Disk) write(stored wal.StoredIdentity) error {
 	if err := wal.WriteIdentity(d.fs, d.dir, stored); err != nil {
 		return fmt.Errorf("identity in %s: %w", d.dir, err)
 	}

@@ -17,7 +17,7 @@ import (
 )
 
 func TestMain(m *testing.M) {
-	testutil.CollectRarely()
+	testutil.ReduceGCFrequency()
 	goleak.VerifyTestMain(m)
 }
 

@@ -98,7 +98,7 @@ func TestEndingLoopFailsPendingQuestions(t *testing.T) {
 func TestTryAskFailsAtOnceIfTheInboxIsFull(t *testing.T) {
 	w := &fakeIO{hold: make(chan struct{})}
 	l := node.New(node.Options{Role: &fakeRole{step: echoAndPromise}, Store: w, Network: w, Tick: time.Hour,
-		Now: time.Now, Room: 3})
+		Now: time.Now, Capacity: 3})
 	_, _ = startLoop(t, l)
 	callback, calls := newCallback()
 	testutil.Must(t, l.TryAsk(heartbeat(0), callback))
@@ -133,11 +133,11 @@ func TestTryAskFailsAtOnceIfTheInboxIsFull(t *testing.T) {
 // A batch is handled in one turn if the inbox has room, and otherwise in several. Each question is answered.
 func TestAskAllHandlesABatchInOneTurn(t *testing.T) {
 	l := node.New(node.Options{Role: &fakeRole{step: echoAndPromise}, Store: &fakeIO{}, Network: &fakeIO{},
-		Tick: time.Hour, Now: time.Now, Room: 8})
+		Tick: time.Hour, Now: time.Now, Capacity: 8})
 	callback, calls := newCallback()
 	ask := func(n int) (questions []node.Question) {
 		for i := range n {
-			questions = append(questions, node.Question{Envelope: heartbeat(i), Told: callback})
+			questions = append(questions, node.Question{Envelope: heartbeat(i), Callback: callback})
 		}
 		return questions
 	}
@@ -164,14 +164,14 @@ func TestAskAllHandlesABatchInOneTurn(t *testing.T) {
 // AskLater gathers its questions when its turn comes. It takes one place in the inbox, however many questions it has.
 func TestAskLaterGathersItsQuestionsInItsTurn(t *testing.T) {
 	l := node.New(node.Options{Role: &fakeRole{step: echoAndPromise}, Store: &fakeIO{}, Network: &fakeIO{},
-		Tick: time.Hour, Now: time.Now, Room: 1})
+		Tick: time.Hour, Now: time.Now, Capacity: 1})
 	callback, calls := newCallback()
 	var questions []node.Question
 	gather := func() []node.Question { return questions }
 	testutil.Must(t, l.AskLater(gather))
 	wantError(t, l.AskLater(gather), node.ErrFull)
 	for i := range 5 {
-		questions = append(questions, node.Question{Envelope: heartbeat(i), Told: callback})
+		questions = append(questions, node.Question{Envelope: heartbeat(i), Callback: callback})
 	}
 	stop, ended := startLoop(t, l)
 	for range 5 {
@@ -194,7 +194,7 @@ func TestAskLaterFailsItsQuestionsIfTheLoopStops(t *testing.T) {
 	callback, calls := newCallback()
 	testutil.Must(t, l.AskLater(func() []node.Question {
 		return []node.Question{{Envelope: heartbeat(2),
-			Told: callback}}
+			Callback: callback}}
 	}))
 	close(w.hold)
 	wantError(t, receive(t, ended, "the loop's end"), errDisk)

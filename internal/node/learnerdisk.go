@@ -20,8 +20,8 @@ type LearnerDisk struct {
 	fs      wal.FS
 	dir     string
 	opts    LearnerOptions
-	stored  atomic.Pointer[wal.Stored] // the durable identity; its readers never wait for the disk
-	writing chan struct{}              // capacity 1; held while the identity changes
+	stored  atomic.Pointer[wal.StoredIdentity] // the durable identity; its readers never wait for the disk
+	writing chan struct{}                      // capacity 1; held while the identity changes
 }
 
 // LearnerOptions names the expected owner of the disk, and configures how its snapshots are read.
@@ -55,7 +55,7 @@ const damagedDiskAdvice = "start the learner with a new data directory, and keep
 // was made for other acceptors. The error then explains the problem, and the process must exit.
 func OpenLearnerDisk(fsys wal.FS, dir string, opts LearnerOptions) (*LearnerDisk, snapshot.Found, error) {
 	d := &LearnerDisk{fs: fsys, dir: dir, opts: opts, writing: make(chan struct{}, 1)}
-	if err := wal.Switch(fsys, dir, snapshot.Endings()...); err != nil {
+	if err := wal.Switch(fsys, dir, snapshot.FileSuffixes()...); err != nil {
 		return nil, snapshot.Found{}, fmt.Errorf("switching to the recovered state in %s: %w", dir, err)
 	}
 	if err := d.identify(opts); err != nil {
@@ -96,7 +96,7 @@ func (d *LearnerDisk) identify(opts LearnerOptions) error {
 		stored.Identity = paxos.Identity{Node: opts.Node, Store: opts.FreshStore, Config: opts.Seeds}
 	}
 	stored.Starts++
-	return d.write(wal.Restart, stored)
+	return d.write(wal.WriteIdentityAtStart, stored)
 }
 
 // checkBlank refuses a directory that has no identity but holds a journal or snapshots.
@@ -116,7 +116,7 @@ func (d *LearnerDisk) checkBlank() error {
 	return err
 }
 
-func (d *LearnerDisk) write(writeIdentity func(wal.FS, string, wal.Stored) error, stored wal.Stored) error {
+func (d *LearnerDisk) write(writeIdentity func(wal.FS, string, wal.StoredIdentity) error, stored wal.StoredIdentity) error {
 	if err := writeIdentity(d.fs, d.dir, stored); err != nil {
 		return fmt.Errorf("identity in %s: %w", d.dir, err)
 	}
@@ -125,7 +125,7 @@ func (d *LearnerDisk) write(writeIdentity func(wal.FS, string, wal.Stored) error
 }
 
 // lockIdentity returns a copy of the identity. Nobody else changes the identity until the caller calls done.
-func (d *LearnerDisk) lockIdentity() (stored wal.Stored, done func()) {
+func (d *LearnerDisk) lockIdentity() (stored wal.StoredIdentity, done func()) {
 	d.writing <- struct{}{}
 	return *d.stored.Load(), func() { <-d.writing }
 }
@@ -186,8 +186,8 @@ func (d *LearnerDisk) Store() paxos.StoreID { return d.stored.Load().Store }
 func (d *LearnerDisk) Starts() uint64 { return d.stored.Load().Starts }
 
 // File returns a small file in the learner's directory, for the state machine's own use.
-func (d *LearnerDisk) File(name string) snapshot.Single {
-	return snapshot.NewSingle(d.fs, filepath.Join(d.dir, name))
+func (d *LearnerDisk) File(name string) snapshot.ChecksummedFile {
+	return snapshot.NewChecksummedFile(d.fs, filepath.Join(d.dir, name))
 }
 
 // Close closes the files. All saved snapshots are already durable.

@@ -24,14 +24,14 @@ const countSaveInterval = 10 * time.Second
 // Counts only grow, so an outdated file raises no false alarm, and no write has to wait for the file. The file has
 // checksums, because a damaged count would make an intact disk look like a clone.
 type LivesFile struct {
-	file    snapshot.Single
+	file    snapshot.ChecksummedFile
 	stored  []paxos.Remembered
 	savedAt time.Time
 }
 
 // NewLivesFile returns the LivesFile in dir. It does not touch the disk.
 func NewLivesFile(fsys wal.FS, dir string) *LivesFile {
-	return &LivesFile{file: snapshot.NewSingle(fsys, filepath.Join(dir, "lives"))}
+	return &LivesFile{file: snapshot.NewChecksummedFile(fsys, filepath.Join(dir, "lives"))}
 }
 
 // Read returns the stored lives. A missing file counts as empty.

@@ -55,8 +55,8 @@ type Options struct {
 	Now   func() time.Time // for the timestamps of events, and for Idle
 	Meter Meter            // may be nil
 	Tap   Tap              // may be nil
-	// Room bounds the number of queued items, and the number of turns whose events are kept. Zero means 4096.
-	Room int
+	// Capacity bounds the number of queued items, and the number of turns whose events are kept. Zero means 4096.
+	Capacity int
 }
 
 // Meter observes the number of items and the events of each turn. Turned runs in the loop's goroutine and must not
@@ -107,14 +107,14 @@ type Loop struct {
 
 // Counts holds a loop's totals since it was created. Looks counts inspections.
 type Counts struct {
-	Turns, Steps, Looks, Records, Syncs, Sent, Rejected atomic.Uint64
+	Turns, Steps, Inspections, Records, Syncs, Sent, Rejected atomic.Uint64
 	// StepsOf and SentOf break Steps and Sent down by message kind.
 	StepsOf, SentOf [paxos.KindCount]atomic.Uint64
 }
 
 // New returns a loop. The caller drives it with Run or Turn.
 func New(opts Options) *Loop {
-	room := cmp.Or(opts.Room, defaultCapacity)
+	room := cmp.Or(opts.Capacity, defaultCapacity)
 	l := &Loop{
 		opts:             opts,
 		events:           newRing(room),
@@ -157,7 +157,7 @@ func (l *Loop) stop() {
 		}
 		if item.gather != nil {
 			for _, q := range item.gather() {
-				q.Told(paxos.Envelope{}, ErrStopped)
+				q.Callback(paxos.Envelope{}, ErrStopped)
 			}
 		}
 	}
@@ -174,7 +174,7 @@ func (l *Loop) Turn(batch []Item, ticks int) error {
 		}
 		questions := batch[i].gather()
 		for _, q := range questions {
-			item := l.newQuestionItem(&pendingQuestion{callback: q.Told}, q.Envelope)
+			item := l.newQuestionItem(&pendingQuestion{callback: q.Callback}, q.Envelope)
 			l.step(effects, &item)
 		}
 		clear(questions) // gather may reuse the slice, which would keep the messages in memory
@@ -326,7 +326,7 @@ func (l *Loop) findQuestion(id paxos.NodeID) *pendingQuestion {
 func (l *Loop) completeItem(item *Item) {
 	switch {
 	case item.inspect != nil:
-		l.counts.Looks.Add(1)
+		l.counts.Inspections.Add(1)
 		item.inspect()
 	case item.pending != nil && !hasReply(item.Envelope.Message):
 		// Look the question up by id: if item.pending was already answered, Do may have reused it for another question.

@@ -7,8 +7,8 @@ import (
 	"paxos/paxos"
 )
 
-// Stamped is an event with its time and its number. Numbers start at 1 and have no gaps.
-type Stamped struct {
+// StampedEvent is an event with its time and its number. Numbers start at 1 and have no gaps.
+type StampedEvent struct {
 	Number uint64
 	At     time.Time
 	paxos.Event
@@ -63,7 +63,7 @@ func (r *ring) drop(c *chunk) {
 // Events returns, in order, up to limit events that satisfy want and have a number above after: the newest if latest is
 // set, otherwise the oldest. Pass last as after to continue. lost counts the events that are no longer kept.
 func (l *Loop) Events(after uint64, limit int, latest bool,
-	want func(*paxos.Event) bool) (list []Stamped, last, lost uint64) {
+	want func(*paxos.Event) bool) (list []StampedEvent, last, lost uint64) {
 	chunks := l.events.after(after)
 	if n := len(chunks); n > 0 && chunks[n-1].first-1 > after {
 		lost = chunks[n-1].first - 1 - after
@@ -80,7 +80,7 @@ func (l *Loop) Events(after uint64, limit int, latest bool,
 			if len(list) == 2*limit { // only the newest limit events are needed
 				list = append(list[:0], list[limit:]...)
 			}
-			list = append(list, Stamped{number, chunks[i].at, *e})
+			list = append(list, StampedEvent{number, chunks[i].at, *e})
 			if len(list) == limit && !latest {
 				return list, last, lost
 			}

@@ -37,7 +37,7 @@ func publishEvents(t testing.TB, l *node.Loop, events int) {
 
 // checkConsecutive checks that the events are numbered consecutively, starting at from, and that each event's slot
 // equals its number.
-func checkConsecutive(events []node.Stamped, from uint64) error {
+func checkConsecutive(events []node.StampedEvent, from uint64) error {
 	for i, e := range events {
 		if e.Number != from+uint64(i) || e.Slot != paxos.Slot(e.Number) || e.At.IsZero() {
 			return fmt.Errorf("event %d after %d is %+v", i, from, e)

@@ -50,7 +50,7 @@ func (s *Server) PostFault(c *gin.Context) error {
 		Node    paxos.NodeID    `json:"node"`
 		Seconds int             `json:"seconds"`
 	}
-	if err := httpio.ReadJSON(c, httpbase.FewBytes, &request, hint); err != nil {
+	if err := httpio.ReadJSON(c, httpbase.SmallRequestBytes, &request, hint); err != nil {
 		return err
 	}
 	switch {

@@ -69,7 +69,7 @@ func labelOf(vote paxos.Entry) observe.Label {
 		if l.Verb = g.Verb; g.Verb == "other" { // such as the opening of a session
 			continue
 		}
-		l.More = paxos.Counting(kv.Commands).Of(vote.Value.Commands[i:]...) - 1
+		l.More = paxos.Counting(kv.CountCommands).Of(vote.Value.Commands[i:]...) - 1
 		l.Key, l.End, l.Value, l.Cut = []byte(g.Span.Key), []byte(g.Span.End), clip(g.Value), len(g.Value) > labelBytes
 		break
 	}

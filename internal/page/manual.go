@@ -39,8 +39,8 @@ type manualAnswer struct {
 	Answer  json.RawMessage `json:"answer"`
 }
 
-// PostHand forwards a manualRequest to a node, because a browser can often reach only the client services.
-func (s *Server) PostHand(c *gin.Context) error {
+// PostManual forwards a manualRequest to a node, because a browser can often reach only the client services.
+func (s *Server) PostManual(c *gin.Context) error {
 	manual, known := manualRequests[c.Param("message")]
 	if !known {
 		return httpio.BadRequest(fmt.Errorf("%.40q is not hold, release, prepare or accept", c.Param("message")), "")
@@ -52,7 +52,7 @@ func (s *Server) PostHand(c *gin.Context) error {
 	if err := s.checkManualRequest(c.Request.Context(), manual); err != nil {
 		return err
 	}
-	body, err := httpio.ReadBody(c, httpbase.FewBytes)
+	body, err := httpio.ReadBody(c, httpbase.SmallRequestBytes)
 	if err != nil {
 		return err
 	}

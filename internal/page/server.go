@@ -49,7 +49,7 @@ func New(e *storeio.Endpoint, c Cluster) *Server {
 	s := &Server{Endpoint: e, Cluster: c, next: make(chan struct{}, 1)}
 	nodes := &http.Transport{DialContext: s.dial, DisableCompression: true, MaxIdleConnsPerHost: 4,
 		IdleConnTimeout: 10 * time.Second}
-	s.source = &observe.Source{Targets: s.targets, Platform: s.platform(), Place: s.describeDeployment,
+	s.source = &observe.Source{Targets: s.targets, Platform: s.platform(), Deployment: s.describeDeployment,
 		HTTP:   &http.Client{Transport: c.Hub.Dialer.Bind(nodes), Timeout: time.Minute},
 		Timing: observe.Timing{Tick: e.Settings.Tick, Heartbeat: e.Settings.Heartbeat, Election: e.Settings.Election}}
 	s.feed = observe.NewFeed(s.source)

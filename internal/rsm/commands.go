@@ -103,8 +103,8 @@ func Decode(body []byte) (command any, err error) {
 	return command, nil
 }
 
-// Raises reports whether body is that of a Raise.
-func Raises(body []byte) bool { return len(body) > 1 && body[1] == opRaise }
+// IsRaise reports whether body is that of a Raise.
+func IsRaise(body []byte) bool { return len(body) > 1 && body[1] == opRaise }
 
 // TraitsOf returns the traits of one of this package's commands, or zero for any other command.
 func TraitsOf(command any) Traits {
@@ -124,8 +124,8 @@ type Rules struct {
 	Count paxos.Counting
 	// AddsNoData reports whether a command stores no new data. Only such commands are accepted while disks are full.
 	AddsNoData func(body []byte) bool
-	// Raises reports whether a command raises the cluster's version.
-	Raises func(body []byte) bool
+	// IsRaise reports whether a command raises the cluster's version.
+	IsRaise func(body []byte) bool
 	// Check returns an error for a command that the machine could not read, or that is too large.
 	Check func(paxos.Command) error
 	// NoOp is the body of an idempotent command that does not change the users' data. A learner proposes it when it

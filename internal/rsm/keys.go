@@ -129,15 +129,15 @@ func (m *Machine) dropKeys(n int) {
 	}
 }
 
-// Crowding describes a table that has no room for another user key.
-type Crowding struct {
+// KeyTableFull describes a table that has no room for another user key.
+type KeyTableFull struct {
 	Holding
 	ByLimit bool // the bound follows from Application.LimitBytes
 }
 
-// Crowding returns nil if the table has room for key. Otherwise the application must refuse the command: to forget
+// CheckKeyRoom returns nil if the table has room for key. Otherwise the application must refuse the command: to forget
 // another key early would let that key's command take effect twice.
-func (m *Machine) Crowding(key string) *Crowding {
+func (m *Machine) CheckKeyRoom(key string) *KeyTableFull {
 	if key == "" || classOf(key) != userKeys {
 		return nil
 	}
@@ -145,5 +145,5 @@ func (m *Machine) Crowding(key string) *Crowding {
 	if l.count < limit.Keys && l.bytes < limit.Bytes {
 		return nil
 	}
-	return &Crowding{Holding{l.count, l.bytes}, l.count < limit.Keys && limit.Bytes < m.Bounds.Keys[userKeys].Bytes}
+	return &KeyTableFull{Holding{l.count, l.bytes}, l.count < limit.Keys && limit.Bytes < m.Bounds.Keys[userKeys].Bytes}
 }

@@ -42,7 +42,7 @@ func (a *testApp) Execute(c *paxos.Command, at paxos.Outcome) paxos.Outcome {
 	if first, known := a.Repeat(c.Key, c.Body, at); known {
 		return first
 	}
-	if a.Crowding(c.Key) != nil {
+	if a.CheckKeyRoom(c.Key) != nil {
 		at.Result = []byte(noRoom)
 		return at
 	}

@@ -107,7 +107,7 @@ func (n *storeNode) addCatalogTask() {
 	})
 	if e.dnsTCP != nil {
 		server := &dns.Server{Catalog: n.Catalog, Log: n.Faults.Logger(), Memory: n.Budget.Memory}
-		limits := httpbase.ConnectionLimits{Most: n.Settings.MaxConnections, Budget: n.Budget}
+		limits := httpbase.ConnectionLimits{MaxOpen: n.Settings.MaxConnections, Budget: n.Budget}
 		e.tasks = append(e.tasks, func(ctx context.Context, _ *routes.Server) {
 			server.Serve(ctx, httpbase.LimitConnections(e.dnsTCP, limits), e.dnsUDP)
 		})

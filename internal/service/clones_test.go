@@ -34,7 +34,7 @@ func TestOldImageOfADiskIsRefused(t *testing.T) {
 		}
 		own := life()
 		a.Stop()
-		a.PutBack(image)
+		a.ReplaceDisk(image)
 		a.Start()
 		if other := life(); own.Starts != 3 || other.Starts != 3 || own.Run == other.Run || own.Began == 0 ||
 			own.Position <= other.Began {

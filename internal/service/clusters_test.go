@@ -117,7 +117,7 @@ func TestClustersStayApartAfterAWrongAddress(t *testing.T) {
 		s.awaitServing("of-a", a...)
 
 		wrong.Stop()
-		wrong.PutBack(own)
+		wrong.ReplaceDisk(own)
 		start(wrong, machinesAt(b...))
 		s.awaitServing("of-b", b...)
 		s.awaitServing("of-a", a...)
@@ -163,10 +163,10 @@ func TestClustersStayApartOnASwappedDirectory(t *testing.T) {
 		stop(a[0], b[0])
 		wrong, own := a[0], a[0].CopyDisk()
 		for _, roles := range [][]paxos.RoleName{nil, {paxos.LearnerRole}} {
-			wrong.PutBack(b[0].Disk, roles...)
+			wrong.ReplaceDisk(b[0].Disk, roles...)
 			wrong.Start()
 			// If only the learner's directory is wrong, the learner exits as soon as it hears from the acceptors.
-			s.Within(testcluster.Bound, "the learner to refuse reads or end, and to name both clusters", func() error {
+			s.Within(testcluster.SettleTime, "the learner to refuse reads or end, and to name both clusters", func() error {
 				r := wrong.Do(paxos.LearnerRole, "GET /kv/whose?consistency=stale", "")
 				if r.Status == 0 && roles != nil && strings.Contains(wrong.Log(), "the acceptors to cluster") {
 					return nil
@@ -175,7 +175,7 @@ func TestClustersStayApartOnASwappedDirectory(t *testing.T) {
 			})
 			s.checkReads("of-a", wrong)
 			wrong.Stop()
-			wrong.PutBack(own, roles...)
+			wrong.ReplaceDisk(own, roles...)
 		}
 		wrong.Start()
 		s.awaitServing("of-a", a...)
@@ -187,7 +187,7 @@ func TestClustersStayApartOnASwappedDirectoryThatItsClusterReaches(t *testing.T)
 		stop(a[0], b[0], b[1])
 		wrong, logged := a[0], len(a[0].Log())
 		start(b[1], machinesAt(wrong, b[1], b[2]))
-		wrong.PutBack(b[0].Disk)
+		wrong.ReplaceDisk(b[0].Disk)
 		wrong.Start()
 		s.Until("m2 reaches it", func() bool { return strings.Contains(wrong.Log()[logged:], "m2-acceptor joined") })
 		if r := wrong.Paxosctl("put", "whose", "of-a", "--timeout", "2s"); r.Code == 0 || s.checkReads("of-a", wrong) {

@@ -51,7 +51,7 @@ func leaderAt(t *testing.T, h *testcluster.Host) (l client.Leader) {
 // appendValue appends a value once.
 func appendValue(c *testcluster.Cluster, value string) {
 	body := fmt.Sprintf(`{"value":%q,"key":%q}`, value, value)
-	c.Within(testcluster.Bound, "the value "+value, func() error {
+	c.Within(testcluster.SettleTime, "the value "+value, func() error {
 		return c.With(paxos.ClientRole)[0].Do(paxos.ClientRole, "POST /send", body).Err()
 	})
 }
@@ -87,7 +87,7 @@ func wantExit(t *testing.T, h *testcluster.Host, text string) error {
 	t.Helper()
 	began := time.Now()
 	err := h.Wait()
-	if err == nil || !strings.Contains(err.Error(), text) || time.Since(began) > testcluster.Bound {
+	if err == nil || !strings.Contains(err.Error(), text) || time.Since(began) > testcluster.SettleTime {
 		t.Errorf("%s ends after %v with %v, want %q", h, time.Since(began), err, text)
 	}
 	return err

@@ -58,7 +58,7 @@ func TestLearnerResumesFromItsSnapshotAfterTruncation(t *testing.T) {
 }
 
 // identityOf returns the identity on a learner's disk, which must be that of a member.
-func identityOf(t *testing.T, l *testcluster.Host) wal.Stored {
+func identityOf(t *testing.T, l *testcluster.Host) wal.StoredIdentity {
 	t.Helper()
 	stored, _, err := wal.ReadIdentity(l.Disk, l.Dir(l.Role))
 	if err != nil || stored.Cluster.IsZero() || stored.Standing != paxos.Member || stored.Node != l.ID(l.Role) {
@@ -82,7 +82,7 @@ func TestLearnerRefusesAForeignDisk(t *testing.T) {
 		renamed.Node, resized.Config.Acceptors = "learner2", []paxos.NodeID{"acceptor7"}
 		resized.Version = paxos.FirstVersion // in this version, the flags define the members
 		foreign.Cluster = paxos.ClusterID{9}
-		for want, other := range map[string]wal.Stored{
+		for want, other := range map[string]wal.StoredIdentity{
 			"belongs to learner2, this is learner1":                     renamed,
 			"was made for the acceptors [acceptor7]":                    resized,
 			"the acceptors to cluster " + stored.Cluster.String() + ".": foreign,

@@ -80,7 +80,7 @@ func (m *storeMachine) Chores(now paxos.LogTime) [][]byte {
 	if m.wantsDisk() {
 		bodies = append(bodies, kv.Encode(kv.MoveValues{}))
 	}
-	if forget := m.ForgetLast(); forget != nil && (m.disk.Keeper.Stats().NoRoom || m.isNearlyFull()) {
+	if forget := m.CompactLastRevision(); forget != nil && (m.disk.Keeper.Stats().NoRoom || m.isNearlyFull()) {
 		bodies = append(bodies, forget)
 	}
 	hitChoreFailpoints(bodies, "expire-before-propose", "compact-before-propose")

@@ -19,7 +19,7 @@ func TestMachineAloneInitialisesItselfAndKeepsItsData(t *testing.T) {
 	testcluster.Run(t, oneMachine, func(t *testing.T, c *testcluster.Cluster) {
 		m := start(c.Host("m1"), "--log-format=json")
 		appendValue(c, "teste123")
-		c.Within(testcluster.Bound, "the machine to be ready", m.Ready)
+		c.Within(testcluster.SettleTime, "the machine to be ready", m.Ready)
 		for _, probe := range []string{"GET /machine/readyz", "GET /machine/livez"} {
 			testutil.Must(t, m.Do(paxos.ClientRole, probe, "").Want(http.StatusOK, "ok"))
 		}
@@ -41,7 +41,7 @@ func TestMachineAloneInitialisesItselfAndKeepsItsData(t *testing.T) {
 		}
 		m.AwaitLog("survives no lost disk")
 		m.Start()
-		c.Within(testcluster.Bound, "the value", func() error {
+		c.Within(testcluster.SettleTime, "the value", func() error {
 			return m.Do(paxos.ClientRole, "GET /read", "").Want(http.StatusOK, "teste123")
 		})
 		m.Stop()
@@ -57,7 +57,7 @@ func TestMachineAloneRefusesToGrow(t *testing.T) {
 	testcluster.Run(t, oneMachine, func(t *testing.T, c *testcluster.Cluster) {
 		m := start(c.Host("m1"))
 		const change = `{"acceptors":["m1-acceptor"],"learners":["m1-learner","m2-learner"]}`
-		c.Within(testcluster.Bound, "a refusal with the way out", func() error {
+		c.Within(testcluster.SettleTime, "a refusal with the way out", func() error {
 			return cmp.Or(m.Ready(),
 				m.Do(paxos.LearnerRole, "POST /members", change).Want(http.StatusConflict, "start m1 with --join"))
 		})

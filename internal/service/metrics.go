@@ -43,8 +43,8 @@ func (n *storeNode) machineMetrics(g *metrics.Group) {
 	g.Gauge("paxos_history_bytes",
 		"Bytes of the state that compaction can free.", func() float64 { return float64(sizes.HistoryBytes) })
 	g.Gauge("paxos_state_used_ratio", "The state against its limit, in memory or on disk.", func() float64 {
-		if r := m.TightestRoom(); r.Most > 0 {
-			return float64(r.Used) / float64(r.Most)
+		if r := m.TightestRoom(); r.Limit > 0 {
+			return float64(r.Used) / float64(r.Limit)
 		}
 		return 0
 	})
@@ -55,7 +55,7 @@ func (n *storeNode) machineMetrics(g *metrics.Group) {
 	n.Metrics.Gauge("paxos_pack_files", "Open packs and twins.",
 		func() float64 { return float64(m.shelf.Stats().Files) })
 	n.Metrics.Counter("paxos_pack_flaws_total", "Packs found damaged.",
-		func() float64 { return float64(m.shelf.Stats().Flaws) })
+		func() float64 { return float64(m.shelf.Stats().DamagedPacks) })
 	n.Metrics.Counter("paxos_values_repaired_total", "Damaged values that were repaired.",
 		func() float64 { return float64(m.shelf.Stats().Repairs) })
 	n.Metrics.Gauge("paxos_lost_keys", "Keys whose value is damaged here, and that no other learner has sent.",

@@ -23,7 +23,7 @@ func TestEachRoleStartsAndStopsWhenItsContextEnds(t *testing.T) {
 			testutil.Must(t, n.Ready(), n.Do(n.Role, "GET /metrics", "").Want(http.StatusOK, `node="`+n.Name+`"`))
 			n.Stop()
 			lines := slices.Collect(strings.Lines(n.Log()))
-			if !strings.Contains(lines[len(lines)-1], local.ToldToStop) {
+			if !strings.Contains(lines[len(lines)-1], local.CleanStopMessage) {
 				t.Errorf("the last line is %s", lines[len(lines)-1])
 			}
 			n.AwaitLog("listens on " + n.Address(testcluster.Port(n.Role)))

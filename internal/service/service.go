@@ -86,7 +86,7 @@ func (p *process) run(name paxos.NodeID, run func(assembly.Options) error) error
 	err = run(assembly.Options{Environment: p.Environment.Environment, Application: p, Log: log, Version: Version(),
 		TraceDir: os.Getenv(audit.TraceVariable)})
 	if err == nil {
-		log.Info(local.ToldToStop) // this must be the last line
+		log.Info(local.CleanStopMessage) // this must be the last line
 	}
 	return err
 }

@@ -39,7 +39,7 @@ func TestHealthIndicatorsFollowTheQuorum(t *testing.T) {
 		}
 		wantHealthy := func(healthy bool) {
 			t.Helper()
-			c.Sleep(testcluster.Bound) // the cluster is idle
+			c.Sleep(testcluster.SettleTime) // the cluster is idle
 			for indicator, got := range healthIndicators(m1) {
 				if got != healthy {
 					t.Errorf("%s: healthy = %v, want %v", indicator, got, healthy)

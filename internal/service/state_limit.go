@@ -62,7 +62,7 @@ func (l *stateLimit) history(machine *kv.Machine, wanted kv.History) kv.History 
 	if machine.OnDisk() {
 		// kv.History.Bytes also counts the values, which take no memory now. Their share is assumed to stay the same.
 		withValues := float64(limit) * float64(machine.HistoryBytes()+1) / float64(sizes.HistoryBytes+1)
-		limit = int(min(withValues, float64(historyWithin(disk.Most, disk.Used-disk.History))))
+		limit = int(min(withValues, float64(historyWithin(disk.Limit, disk.Used-disk.History))))
 	}
 	if l.shortage != "" {
 		limit = min(limit, 1+l.reserve/lowDiskHistoryDivisor)
@@ -90,7 +90,7 @@ func (l *stateLimit) update(machine *kv.Machine, log *logrus.Entry) bool {
 	l.limitBytes.Store(int64(limit.Bytes))
 	if disk := machine.DiskRoom(); machine.OnDisk() {
 		l.diskUsed.Store(int64(disk.Used))
-		l.diskLimit.Store(int64(disk.Most))
+		l.diskLimit.Store(int64(disk.Limit))
 		leaderRefuses = l.shortage != ""
 	}
 	if !leaderRefuses && !machine.Full() {
@@ -103,14 +103,14 @@ func (l *stateLimit) update(machine *kv.Machine, log *logrus.Entry) bool {
 	if tightest := machine.TightestRoom(); tightest != room {
 		room, remedy = tightest, "larger disks"
 	} else {
-		room.Used, room.Most, room.Learner = size, limit.Bytes, limit.Learner
+		room.Used, room.Limit, room.Learner = size, limit.Bytes, limit.Learner
 	}
 	if machine.ShouldMoveValues() {
 		remedy += ", or start one with --values disk"
 	}
 	cause := cmp.Or(l.shortage, fmt.Sprintf("the state has %d bytes, and %s allows %d at %s: delete keys and compact "+
 		"until it is below %d %% of that, or give the learners %s",
-		room.Used, room.Flag, room.Most, room.Learner, kv.ResumePercent, remedy))
+		room.Used, room.Flag, room.Limit, room.Learner, kv.ResumePercent, remedy))
 	if l.cause.Store(&cause); !wasFull {
 		log.Warnf("the state is full: %s", cause)
 	}

@@ -101,7 +101,7 @@ func (n *storeNode) start() (err error) {
 	switch n.Settings.Role {
 	case paxos.LearnerRole:
 		n.Reader = store.NewReader(n.Shared, n.machine.Machine)
-		n.Reader.Asked, n.Logins = n.Measures.RecordQuorumRead, logins.New(n.Shared, n.Reader)
+		n.Reader.OnQuorumRead, n.Logins = n.Measures.RecordQuorumRead, logins.New(n.Shared, n.Reader)
 		n.Reader.Losses = func() api.Losses { return n.machine.losses(n.machine.shelf.Lost()) }
 		n.Reader.Supply, n.Shared.ValueAdvice = n.machine.shelf.Supply, n.valueAdvice
 		n.guardRights()
@@ -114,7 +114,7 @@ func (n *storeNode) start() (err error) {
 			n.Learners.Own = n.process.reader.Load
 		}
 		n.Store, n.Logins = store.New(n.Shared, n.Learners), logins.New(n.Shared, n.Learners)
-		n.Store.Pursues = n.Role.Session.Pursues
+		n.Store.Pursues = n.Role.Session.IsPending
 		n.flat = flat.New(flat.Options{Writes: n.Store, Source: n.Learners, Logins: n.Logins,
 			OpenState: n.Learners.OpenState, Warn: n.Log.Warnf})
 		if n.Catalog, err = n.newCatalog(); err != nil {
@@ -130,7 +130,7 @@ func (n *storeNode) start() (err error) {
 
 func (n *storeNode) addHealth(h *api.Health) {
 	if n.Catalog != nil {
-		if err := n.Catalog.Trouble(); err != nil {
+		if err := n.Catalog.Problem(); err != nil {
 			h.Discovery = err.Error()
 		}
 	}

@@ -19,7 +19,7 @@ type healthChecker interface {
 	CheckLive() error
 	CheckReady(context.Context) error
 	CheckRoom(context.Context) error
-	Judge(context.Context) routes.Judgement
+	Judge(context.Context) routes.WriteStatus
 }
 
 const (

@@ -17,12 +17,12 @@ type fixedHealth struct {
 func (h fixedHealth) CheckLive() error                 { return h.live }
 func (h fixedHealth) CheckReady(context.Context) error { return h.ready }
 func (h fixedHealth) CheckRoom(context.Context) error  { return h.room }
-func (h fixedHealth) Judge(context.Context) routes.Judgement {
-	return routes.Judgement{Obstacle: h.obstacle}
+func (h fixedHealth) Judge(context.Context) routes.WriteStatus {
+	return routes.WriteStatus{Obstacle: h.obstacle}
 }
 
 func TestOnlyAStuckNodeMissesTheWatchdog(t *testing.T) {
-	alone := routes.Judgement{Obstacle: "alone"}.Err().Error()
+	alone := routes.WriteStatus{Obstacle: "alone"}.Err().Error()
 	for want, h := range map[string]fixedHealth{
 		"STATUS=stuck":                               {live: errors.New("stuck")},
 		"WATCHDOG=1\nSTATUS=far; behind":             {ready: errors.New("far\nbehind")},

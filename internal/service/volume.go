@@ -62,7 +62,7 @@ func (n *storeNode) watchVolume(ctx context.Context) {
 			n.fitVolume(space, keeper.NoRoom)
 			n.updateLostKeys(lost)
 			now := packsState{stats, m.DiskRoom().Used, m.isDiskLow}
-			now.Untidy = needsCleanup(stats, keeper) || now.Copies > packs.Copies(m.Members())
+			now.NeedsSave = needsCleanup(stats, keeper) || now.Copies > packs.Copies(m.Members())
 			if m.OnDisk() && saves.isDue(now, keeper, time.Now()) {
 				n.Role.Learner.SaveAgain()
 			}
@@ -127,20 +127,20 @@ func (m *storeMachine) CheckLearners(wanted []paxos.NodeID) error {
 	}
 	room := m.DiskRoomAt(wanted)
 	fitsHere := m.shelf.DiskBytes()+int64(m.limit.reserve) <= m.free || !slices.Contains(wanted, m.limit.own.Learner)
-	if room.Most /= 2; fitsHere && !room.Exceeded(false) {
+	if room.Limit /= 2; fitsHere && !room.Exceeded(false) {
 		return nil
 	}
 	return fmt.Errorf("fewer than %d learners keep each value twice, and a second copy of %d bytes does not fit: "+
-		"%s allows %d for each at %s, and %s has %d free", packs.LearnersWithoutTwins, room.Used, room.Flag, room.Most,
+		"%s allows %d for each at %s, and %s has %d free", packs.LearnersWithoutTwins, room.Used, room.Flag, room.Limit,
 		room.Learner, m.limit.own.Learner, m.free)
 }
 
 // CheckNewLearner refuses a learner whose limits would stop all writes as soon as it is a member.
 func (m *storeMachine) CheckNewLearner(id paxos.NodeID, limits api.Limits) error {
 	check := func(room kv.Room, own paxos.Number) error {
-		lowers := room.Most == 0 || int(own) < room.Most-room.Most/jitterDivisor // a full store may replace a machine
-		if room.Most, room.Used = int(own), room.Used-room.History; lowers && room.Exceeded(false) {
-			return fmt.Errorf("the state has %d bytes, and %s allows %d at %s", room.Used, room.Flag, room.Most, id)
+		lowers := room.Limit == 0 || int(own) < room.Limit-room.Limit/jitterDivisor // a full store may replace a machine
+		if room.Limit, room.Used = int(own), room.Used-room.History; lowers && room.Exceeded(false) {
+			return fmt.Errorf("the state has %d bytes, and %s allows %d at %s", room.Used, room.Flag, room.Limit, id)
 		}
 		return nil
 	}
@@ -163,7 +163,7 @@ type packsState struct {
 // has left waits for the next save.
 func needsCleanup(shelf packs.Stats, keeper snapshot.Stats) bool {
 	garbage := shelf.DiskBytes - shelf.KeptBytes*int64(shelf.Copies)
-	return shelf.NeedsRepair || shelf.Untidy && (keeper.Newest == keeper.Last || garbage > packs.DefaultPackBytes)
+	return shelf.NeedsRepair || shelf.NeedsSave && (keeper.Newest == keeper.Last || garbage > packs.DefaultPackBytes)
 }
 
 // maxFutileSaves is how many extra saves in a row may change nothing. Removing a pack takes three saves: the first
@@ -191,7 +191,7 @@ func (e *extraSaves) isDue(state packsState, keeper snapshot.Stats, now time.Tim
 	if state != e.last {
 		e.last, e.futile = state, 0
 	}
-	return (state.Untidy || state.isDiskLow) && e.futile < maxFutileSaves && now.After(e.next)
+	return (state.NeedsSave || state.isDiskLow) && e.futile < maxFutileSaves && now.After(e.next)
 }
 
 // memoryReleaser returns the memory and disk space that saves have freed. A removed pack keeps its disk blocks until
@@ -208,7 +208,7 @@ func (r *memoryReleaser) update(stats packs.Stats) {
 		tuning.NoteRelease()
 		r.last = stats
 	}
-	if removed && stats.Short {
+	if removed && stats.LowOnSpace {
 		r.collections = 2 // a reader's view may survive the first collection
 	}
 	if r.collections > 0 {

@@ -27,10 +27,10 @@ func TestExtraSavesEndWithoutProgress(t *testing.T) {
 		}
 	}
 	runAndWantSaves(0, 100, "while the packs are tidy")
-	state.Untidy = true
+	state.NeedsSave = true
 	runAndWantSaves(2, 10, "in the time of two saves")
 	runAndWantSaves(maxFutileSaves, 1000, "while nothing changes")
-	state.Flaws++
+	state.DamagedPacks++
 	runAndWantSaves(2*maxFutileSaves, 1000, "after a new flaw")
 }
 

@@ -90,7 +90,7 @@ type Session struct {
 	learners      map[paxos.NodeID]learnerReport
 	routes        paxos.Routes
 	contacts      contactState
-	outcomeCounts Fates
+	outcomeCounts OutcomeCounts
 	delays        paxos.Delays
 
 	out paxos.Effects

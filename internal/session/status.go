@@ -38,8 +38,8 @@ func (s *Session) Status() Status {
 		s.applied, s.leader, s.contact()}
 }
 
-// Fates counts commands by outcome, except those that open a session.
-type Fates struct {
+// OutcomeCounts counts commands by outcome, except those that open a session.
+type OutcomeCounts struct {
 	Applied    uint64 // took effect
 	NotApplied uint64 // every attempt was definitely refused
 	Unknown    uint64 // may have taken effect, or may do so later
@@ -48,7 +48,7 @@ type Fates struct {
 	NoEffect uint64
 }
 
-func (f *Fates) count(answer paxos.Settled, n int) {
+func (f *OutcomeCounts) count(answer paxos.Settled, n int) {
 	switch {
 	case answer.Fate == paxos.FateNotApplied:
 		f.NotApplied += uint64(n)
@@ -61,8 +61,8 @@ func (f *Fates) count(answer paxos.Settled, n int) {
 	}
 }
 
-// Fates returns the counts since New.
-func (s *Session) Fates() Fates { return s.outcomeCounts }
+// OutcomeCounts returns the counts since New.
+func (s *Session) OutcomeCounts() OutcomeCounts { return s.outcomeCounts }
 
 // learnerReport is a learner's last applied watermark and the tick at which it arrived.
 type learnerReport struct {
@@ -70,22 +70,22 @@ type learnerReport struct {
 	tick    int
 }
 
-// LearnerHeard is what the session knows of a learner.
-type LearnerHeard struct {
+// LearnerStatus is what the session knows of a learner.
+type LearnerStatus struct {
 	Learner paxos.NodeID
 	Applied paxos.Slot // the watermark that it reported last
 	Silent  int        // ticks since its last message
 }
 
 // Learners returns the learners that have reported, in the order of the configuration.
-func (s *Session) Learners() []LearnerHeard {
+func (s *Session) Learners() []LearnerStatus {
 	if !s.adoption.Done() {
 		return nil
 	}
-	var list []LearnerHeard
+	var list []LearnerStatus
 	for _, id := range s.adoption.Configuration.ListedLearners() {
 		if t, heard := s.learners[id]; heard {
-			list = append(list, LearnerHeard{id, t.applied, s.tick - t.tick})
+			list = append(list, LearnerStatus{id, t.applied, s.tick - t.tick})
 		}
 	}
 	return list

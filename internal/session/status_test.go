@@ -38,7 +38,7 @@ func TestOutcomesAreCounted(t *testing.T) {
 	for range maxPending + 2 { // two more than fit
 		d.submit("u", "x", 100)
 	}
-	if got, want := d.s.Fates(), (session.Fates{Applied: 1, NotApplied: 3, Unknown: 1, NoEffect: 1}); got != want {
+	if got, want := d.s.OutcomeCounts(), (session.OutcomeCounts{Applied: 1, NotApplied: 3, Unknown: 1, NoEffect: 1}); got != want {
 		t.Errorf("got %+v, want %+v", got, want)
 	}
 }
@@ -49,7 +49,7 @@ func TestLearnersReturnsEachLearnersLatestReport(t *testing.T) {
 	d.deliver("p1", paxos.Notify{Applied: 99})
 	d.tick(3)
 	d.deliver("l2", paxos.Notify{Applied: 8}) // it restarted
-	want := []session.LearnerHeard{{Learner: "l1", Applied: 5, Silent: 3}, {Learner: "l2", Applied: 8}}
+	want := []session.LearnerStatus{{Learner: "l1", Applied: 5, Silent: 3}, {Learner: "l2", Applied: 8}}
 	if got := d.s.Learners(); !slices.Equal(got, want) {
 		t.Errorf("got %+v, want %+v", got, want)
 	}

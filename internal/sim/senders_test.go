@@ -17,7 +17,7 @@ func TestSendersMatchTheRolesThatStreamsExpect(t *testing.T) {
 	missing := map[string]bool{}
 	for _, role := range roles {
 		for kind := range paxos.Kind(paxos.KindCount) {
-			if transport.Sends(role, kind) {
+			if transport.RoleSends(role, kind) {
 				missing[fmt.Sprintf("%s sends %s", role, kind)] = true
 			}
 		}
@@ -28,7 +28,7 @@ func TestSendersMatchTheRolesThatStreamsExpect(t *testing.T) {
 		// The hook sees every message that is sent, and drops none.
 		w.drop = func(e paxos.Envelope) bool {
 			if from := w.byID[e.From]; from != nil && w.byID[e.To] != nil {
-				if kind := e.Message.Kind(); transport.Sends(from[0].role, kind) {
+				if kind := e.Message.Kind(); transport.RoleSends(from[0].role, kind) {
 					delete(missing, fmt.Sprintf("%s sends %s", from[0].role, kind))
 				} else {
 					t.Errorf("seed %d: %s sends %s to %s", seed, e.From, kind, e.To)

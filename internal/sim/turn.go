@@ -31,7 +31,7 @@ func (n *network) Send(envelopes []paxos.Envelope) {
 		envelopes = envelopes[:min(p.killPoint.messagesSent, len(envelopes))]
 	}
 	p.sent = true
-	w.judge.Said(p.host.id, p.number, envelopes)
+	w.judge.Sent(p.host.id, p.number, envelopes)
 	for i := range envelopes {
 		w.traceEvent(p.host.id, "→", envelopes[i].To, envelopes[i].Message)
 		w.checkLeaderMessage(p, envelopes[i].Message)
@@ -64,7 +64,7 @@ func (w *World) turn(p *process, ticks int) {
 	}
 	p.evidence.preempted = p.evidence.newlyPreempted
 	if !p.sent {
-		w.judge.Said(p.host.id, p.number, nil)
+		w.judge.Sent(p.host.id, p.number, nil)
 	}
 	if p.killPoint.armed && p.wrote {
 		w.counts.Tripped++

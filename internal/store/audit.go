@@ -36,7 +36,7 @@ type auditReceiver struct {
 
 func (r *auditReceiver) Settle(settled *paxos.Settled, err error) {
 	e := r.entry
-	switch refusal := serve.FateError(settled, ""); {
+	switch refusal := serve.OutcomeError(settled, ""); {
 	case err != nil:
 		e.Verdict = auditlog.Unknown
 	case settled.Fate == paxos.FatePending, settled.Fate == paxos.FateUnknown:

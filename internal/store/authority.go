@@ -50,11 +50,11 @@ type Authority interface {
 // The default and the longest lifetime of a token.
 const (
 	DefaultTTL = time.Hour
-	MostTTL    = 30 * 24 * time.Hour
+	MaxTTL     = 30 * 24 * time.Hour
 )
 
-// MostPasswordBytes is the longest password that bcrypt accepts.
-const MostPasswordBytes = 72
+// MaxPasswordBytes is the longest password that bcrypt accepts.
+const MaxPasswordBytes = 72
 
 // hashSemaphore lets one password be hashed at a time, which takes a processor for about 60 ms. It is global because
 // all nodes of a process share the processors.
@@ -74,9 +74,9 @@ func awaitHashing(ctx context.Context) error {
 
 // HashPassword returns the bcrypt hash of a password.
 func HashPassword(ctx context.Context, password string) (string, error) {
-	if password == "" || len(password) > MostPasswordBytes {
+	if password == "" || len(password) > MaxPasswordBytes {
 		return "", serve.Invalid(fmt.Errorf("a password must have 1 to %d bytes, but this one has %d",
-			MostPasswordBytes,
+			MaxPasswordBytes,
 			len(password)), "")
 	}
 	if err := awaitHashing(ctx); err != nil {
@@ -99,7 +99,7 @@ func EnableUsers() kv.EnableUsers {
 const dummyHash = "$2a$10$azCYfb.6o5USf4Q09k9sXOS59k6YYRewdgoelFeWnKp7ybkVMblCy"
 
 func passwordMatches(ctx context.Context, hash, password string) (bool, error) {
-	if hash == "" || len(password) > MostPasswordBytes { // bcrypt would ignore the rest
+	if hash == "" || len(password) > MaxPasswordBytes { // bcrypt would ignore the rest
 		hash = dummyHash
 	}
 	if passwordCache.has(hash, password) {

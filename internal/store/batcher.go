@@ -69,7 +69,7 @@ func (b *batcher) appendQuestions(to []node.Question, list []Submission) []node.
 		n := bundleLength(list, maxBytes)
 		b.CountUnanswered(n)
 		ask, onAnswer := b.newLoopRequest(list[:n])
-		to = append(to, node.Question{Envelope: b.node.Envelope(ask), Told: onAnswer})
+		to = append(to, node.Question{Envelope: b.node.Envelope(ask), Callback: onAnswer})
 		list = list[n:]
 	}
 	return to

@@ -203,8 +203,8 @@ func testACommandWithoutRoomIsRefusedAndNotApplied(t *testing.T) {
 	if _, err := first.SendResult(); err != nil {
 		t.Errorf("the first command: %v", err)
 	}
-	if s.Waiting() != 0 {
-		t.Errorf("%d bytes are in flight after all commands were settled, want 0", s.Waiting())
+	if s.InflightBytes() != 0 {
+		t.Errorf("%d bytes are in flight after all commands were settled, want 0", s.InflightBytes())
 	}
 	if got, _, err := r.Key(t.Context(), store.Read{}, "b", nil); err != nil || got.Found {
 		t.Errorf("a refused write was applied: %+v, %v", got, err)

@@ -33,12 +33,12 @@ const nothingChanged = "nothing was changed"
 
 // hints say what to do after a failure of the state machine.
 var hints = map[string]string{
-	kv.FailCompacted:     "read the present state, and go on from its revision",
-	kv.FailNoLease:       "it has ended, or never existed; grant a new lease",
-	kv.FailLeaseExists:   "omit the id, and the store chooses one",
-	kv.FailNotADirectory: "keys below locks/ and elections/ are reserved for the queues of locks and elections",
-	kv.FailFenced:        "nothing was changed; the former holder of the lock must stop",
-	kv.FailDuplicateKey:  "nothing was changed; write each key only once in a transaction",
+	kv.FailCompacted:    "read the present state, and go on from its revision",
+	kv.FailNoLease:      "it has ended, or never existed; grant a new lease",
+	kv.FailLeaseExists:  "omit the id, and the store chooses one",
+	kv.FailNotAQueue:    "keys below locks/ and elections/ are reserved for the queues of locks and elections",
+	kv.FailFenced:       "nothing was changed; the former holder of the lock must stop",
+	kv.FailDuplicateKey: "nothing was changed; write each key only once in a transaction",
 	kv.FailKeys: "it was not applied now; send it without an idempotency key or, " +
 		"if its outcome is needed for at most ten minutes, with a key that begins with " + paxos.CallKeyPrefix,
 	kv.FailFull: "nothing was changed; delete keys (writes resume below 95 % of the limit, once the deletions are " +

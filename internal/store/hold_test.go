@@ -17,8 +17,8 @@ import (
 	"paxos/paxos"
 )
 
-// The batcher holds puts back while at least serve.HoldFrom are unanswered, to bundle them. It releases them when as
-// many are held as are unanswered (at most serve.HoldMost), or after the time calls.Hold.
+// The batcher holds puts back while at least serve.HoldThreshold are unanswered, to bundle them. It releases them when as
+// many are held as are unanswered (at most serve.MaxHeld), or after the time calls.Hold.
 
 // slowRole answers its oldest pending command each time that it receives an AskRead.
 type slowRole struct {
@@ -31,7 +31,7 @@ func (r *slowRole) Step(e paxos.Envelope) (out paxos.Effects) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	if m, is := e.Message.(paxos.Submit); is {
-		r.sizes, r.senders = append(r.sizes, kv.Commands(m.Body)), append(r.senders, e.From)
+		r.sizes, r.senders = append(r.sizes, kv.CountCommands(m.Body)), append(r.senders, e.From)
 		return out
 	}
 	out.Send = []paxos.Envelope{{To: r.senders[0], Message: paxos.Settled{Fate: paxos.FateUnknown}}}
@@ -100,11 +100,11 @@ func (s *slowBatcher) wantCommands(sizes ...int) {
 func TestBatcherHoldsPutsWhileMoreAreUnanswered(t *testing.T) {
 	for name, play := range map[string]func(*slowBatcher){
 		"until they are as many": func(s *slowBatcher) {
-			s.put(serve.HoldFrom - 3)
-			s.wantCommands(serve.HoldFrom)
+			s.put(serve.HoldThreshold - 3)
+			s.wantCommands(serve.HoldThreshold)
 		},
 		"until the time is over": func(s *slowBatcher) {
-			advanceClock(calls.Hold(serve.HoldFrom) - 1)
+			advanceClock(calls.BatchDelay(serve.HoldThreshold) - 1)
 			s.put(1)
 			s.wantCommands()
 			advanceClock(1)
@@ -120,13 +120,13 @@ func TestBatcherHoldsPutsWhileMoreAreUnanswered(t *testing.T) {
 		"with commands that are not bundled": func(s *slowBatcher) {
 			s.submit(s.t.Context(), time.Second, newSubmission(false, &recordingReceiver{}))
 			s.wantCommands()
-			advanceClock(calls.Hold(serve.HoldFrom))
+			advanceClock(calls.BatchDelay(serve.HoldThreshold))
 			s.wantCommands(3, 1)
 		},
 	} {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
-				s := newSlowBatcher(t, serve.HoldFrom)
+				s := newSlowBatcher(t, serve.HoldThreshold)
 				s.put(3)
 				s.wantCommands()
 				play(s)
@@ -137,7 +137,7 @@ func TestBatcherHoldsPutsWhileMoreAreUnanswered(t *testing.T) {
 
 func TestBatcherDoesNotHoldAPutWhileFewAreUnanswered(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		s := newSlowBatcher(t, serve.HoldFrom-1)
+		s := newSlowBatcher(t, serve.HoldThreshold-1)
 		s.put(1)
 		s.wantCommands(1)
 	})
@@ -145,18 +145,18 @@ func TestBatcherDoesNotHoldAPutWhileFewAreUnanswered(t *testing.T) {
 
 func TestBatcherSendsAFullBatchWhileMoreAreUnanswered(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		s := newSlowBatcher(t, 4*serve.HoldMost)
-		s.put(serve.HoldMost)
-		s.wantCommands(serve.HoldMost)
+		s := newSlowBatcher(t, 4*serve.MaxHeld)
+		s.put(serve.MaxHeld)
+		s.wantCommands(serve.MaxHeld)
 	})
 }
 
 func TestBatcherRefusesAHeldPutWhenTheLoopStops(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		s, got := newSlowBatcher(t, serve.HoldFrom), &recordingReceiver{}
+		s, got := newSlowBatcher(t, serve.HoldThreshold), &recordingReceiver{}
 		s.submit(t.Context(), time.Second, newSubmission(true, got))
 		s.stop()
-		advanceClock(calls.Hold(serve.HoldFrom))
+		advanceClock(calls.BatchDelay(serve.HoldThreshold))
 		synctest.Wait()
 		if got.times != 1 || got.settled.Fate != paxos.FateNotApplied || got.settled.Reason != paxos.Stopping {
 			t.Errorf("receiver = %+v, want one refusal with the reason Stopping", got)
@@ -166,7 +166,7 @@ func TestBatcherRefusesAHeldPutWhenTheLoopStops(t *testing.T) {
 
 func TestBatcherDoesNotHoldACommandThatTheLoopRefuses(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		s, got := newSlowBatcher(t, serve.HoldFrom), &recordingReceiver{}
+		s, got := newSlowBatcher(t, serve.HoldThreshold), &recordingReceiver{}
 		s.put(1)
 		s.stop()
 		synctest.Wait()
@@ -179,12 +179,12 @@ func TestBatcherDoesNotHoldACommandThatTheLoopRefuses(t *testing.T) {
 
 func TestFullBatchesOfReadsWaitForEachOtherButNotForARoundTrip(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		s := newSlowBatcher(t, serve.HoldMost)
+		s := newSlowBatcher(t, serve.MaxHeld)
 		defer s.stop()
 		s.HoldsAll = true
-		s.put(2 * serve.HoldMost)
+		s.put(2 * serve.MaxHeld)
 		s.wantCommands()
-		advanceClock(calls.Hold(serve.HoldMost))
-		s.wantCommands(2 * serve.HoldMost)
+		advanceClock(calls.BatchDelay(serve.MaxHeld))
+		s.wantCommands(2 * serve.MaxHeld)
 	})
 }

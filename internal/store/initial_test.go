@@ -31,19 +31,19 @@ func TestAMirrorEqualsTheStoreAtEveryRevision(t *testing.T) {
 	var running sync.WaitGroup
 	starts := make([]int, 12)
 	for i := range starts {
-		m := &storetest.Mirror{Life: workload}
+		m := &storetest.Mirror{Workload: workload}
 		if i%3 != 0 {
 			m.Slow = rand.New(rand.NewPCG(seed, uint64(i)))
 		}
 		running.Go(func() {
 			err := errors.New("the watch never started")
 			for tries := 0; tries == 0 || store.IsCompacted(err); tries++ {
-				err = runWatch(ctx, r, store.Watch{Span: kv.Prefix(storetest.Mirrored), Initial: true}, m)
+				err = runWatch(ctx, r, store.Watch{Span: kv.Prefix(storetest.MirroredPrefix), Initial: true}, m)
 			}
 			if !errors.Is(err, storetest.ErrMirrored) {
 				t.Errorf("mirror %d: %v", i, err)
 			}
-			starts[i] = m.Begun
+			starts[i] = m.Starts
 		})
 	}
 	if err := workload.Run(ctx, 2000); err != nil {
@@ -138,7 +138,7 @@ func TestWatchFailsIfInitialKeysAreAlwaysCompacted(t *testing.T) {
 		}
 		return putAndCompact(t, s, "other")
 	}}
-	err := watchWithInitialState(t, r, store.Watch{Span: kv.Prefix(storetest.Mirrored)}, w)
+	err := watchWithInitialState(t, r, store.Watch{Span: kv.Prefix(storetest.MirroredPrefix)}, w)
 	if !store.IsCompacted(err) || starts != 3 {
 		t.Errorf("watch started %d times and ended with %v, want 3 times and compacted", starts, err)
 	}
@@ -157,7 +157,7 @@ func TestWatchResumesOrResendsInitialKeys(t *testing.T) {
 			}
 			return nil
 		}}
-		again := store.Watch{Span: kv.Prefix("k"), From: first.Revision, Told: true}
+		again := store.Watch{Span: kv.Prefix("k"), From: first.Revision, Resumed: true}
 		if err := watchWithInitialState(t, r, again, w); !errors.Is(err, errStopWatch) ||
 			strings.Join(got, " ") != want {
 			t.Errorf("watch sent %q, want %q; it ended with %v", got, want, err)

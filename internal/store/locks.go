@@ -140,7 +140,7 @@ func (s *Store) leaveQueue(ctx context.Context, by Caller, request kv.Acquire, p
 	hint := "the request left the queue; wait longer with ?timeout=, or stay in it with ?queue"
 	release := kv.Release{Queue: request.Queue, Name: request.Name, Token: place.Token}
 	settled, err := s.submit(ctx, Request{Body: kv.Encode(release), by: by}, s.Settings.RequestTimeout, false)
-	if err != nil || serve.FateError(&settled, "") != nil {
+	if err != nil || serve.OutcomeError(&settled, "") != nil {
 		hint = "the request may still be in the queue; its place ends with its lease"
 	}
 	return serve.NewError(NotHeld, fmt.Sprintf("%q is held by another caller, %d are ahead", request.Name, place.Ahead),
@@ -152,7 +152,7 @@ func (s *Store) abandon(by Caller, release kv.Release) error {
 	request := Request{Body: kv.Encode(release), by: by}
 	settled, err := s.submit(context.Background(), request, s.Settings.RequestTimeout, true)
 	if err == nil && settled.Fate == paxos.FateNotApplied {
-		err = serve.FateError(&settled, "")
+		err = serve.OutcomeError(&settled, "")
 	}
 	if err != nil {
 		return fmt.Errorf("request %d stays in the queue of %q until its lease ends: %w", release.Token, release.Name,

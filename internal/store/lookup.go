@@ -85,7 +85,7 @@ func (r *Reader) appendQuestions(to []node.Question, list []*Lookup) []node.Ques
 		}
 		run, reads := slices.Clone(list[:n]), ask.Reads
 		r.linearizable.CountUnanswered(reads)
-		to = append(to, node.Question{Envelope: r.Envelope(ask), Told: func(e paxos.Envelope, err error) {
+		to = append(to, node.Question{Envelope: r.Envelope(ask), Callback: func(e paxos.Envelope, err error) {
 			r.linearizable.CountUnanswered(-reads)
 			for _, l := range run {
 				l.answer(e, err)
@@ -97,7 +97,7 @@ func (r *Reader) appendQuestions(to []node.Question, list []*Lookup) []node.Ques
 }
 
 // refuseLookups fails the lookups of a request that the loop did not accept.
-func refuseLookups(q node.Question, err error) { q.Told(paxos.Envelope{}, err) }
+func refuseLookups(q node.Question, err error) { q.Callback(paxos.Envelope{}, err) }
 
 // answer handles the learner's answer. It runs in the loop.
 func (l *Lookup) answer(e paxos.Envelope, err error) {
@@ -146,11 +146,11 @@ func (l *Lookup) Finish() error {
 
 // reportWait passes the time that a linearizable lookup waited for the acceptors to Reader.Asked.
 func (l *Lookup) reportWait(took time.Duration, answered bool) {
-	if l.request.MaxAge != 0 || l.reader.Asked == nil {
+	if l.request.MaxAge != 0 || l.reader.OnQuorumRead == nil {
 		return
 	}
 	for range l.readCount() {
-		l.reader.Asked(took, answered)
+		l.reader.OnQuorumRead(took, answered)
 	}
 }
 

@@ -55,7 +55,7 @@ func TestFullLoopRefusesACommandAndReleasesItsRoom(t *testing.T) {
 			e.Detail != "too many commands are waiting" {
 			t.Errorf("%s = %#v, want a refusal for overload", name, err)
 		}
-		if waiting := s.Waiting(); waiting != 0 {
+		if waiting := s.InflightBytes(); waiting != 0 {
 			t.Errorf("after %s, %d bytes are in flight, want 0", name, waiting)
 		}
 	}
@@ -120,14 +120,14 @@ func TestWatchesAndWaitsCostTheLoopNothing(t *testing.T) {
 	matching := &countingSink{want: writes, done: make(chan struct{})}
 	watch(kv.Prefix("k"), matching)
 	testutil.Until(t, "the place waits", func() bool { return feed.Watching() == 2 })
-	inspections := s.Loop.Counts().Looks.Load()
+	inspections := s.Loop.Counts().Inspections.Load()
 	for range writes {
 		if _, err := s.Put(ctx, store.Call{}, "k", []byte("v")); err != nil {
 			t.Fatal(err)
 		}
 	}
 	<-matching.done
-	if n := s.Loop.Counts().Looks.Load() - inspections; n > 3*writes { // the feed inspects the loop twice per poll
+	if n := s.Loop.Counts().Inspections.Load() - inspections; n > 3*writes { // the feed inspects the loop twice per poll
 		t.Errorf("%d inspections of the loop for %d writes", n, writes)
 	}
 	if _, err := s.Release(ctx, store.Call{}, kv.Release{Name: "l", Token: places[0].Token}); err != nil {

@@ -41,7 +41,7 @@ func Rules(limits kv.Limits) rsm.Rules {
 		_, err := CheckCommand(c, limits)
 		return err
 	}
-	return rsm.Rules{Count: kv.Commands, AddsNoData: kv.AddsNoData, Raises: kv.Raises, Check: check,
+	return rsm.Rules{Count: kv.CountCommands, AddsNoData: kv.AddsNoData, IsRaise: kv.IsRaise, Check: check,
 		// Compacting to revision 0 discards nothing, so it serves as the no-op.
-		NoOp: kv.Encode(kv.Compact{Kept: true}), ReadState: kv.ReadState}
+		NoOp: kv.Encode(kv.Compact{Automatic: true}), ReadState: kv.ReadState}
 }

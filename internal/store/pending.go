@@ -30,10 +30,10 @@ func (s *Store) Start(ctx context.Context, p *Pending, call Call, onDone func())
 	}
 }
 
-// MostOfOne is the limit on the total Charge of one request's unanswered commands.
-const MostOfOne = 512
+// MaxChargePerRequest is the limit on the total Charge of one request's unanswered commands.
+const MaxChargePerRequest = 512
 
-// Charge returns how much the command counts towards MostOfOne: 1, plus 1 for each 2 KiB of its body. A cluster needs
+// Charge returns how much the command counts towards MaxChargePerRequest: 1, plus 1 for each 2 KiB of its body. A cluster needs
 // as much time for 2 KiB as for a small command.
 func (p *Pending) Charge() int64 { return 1 + int64(len(p.Body))>>11 }
 
@@ -47,8 +47,8 @@ func (p *Pending) Settle(settled *paxos.Settled, err error) {
 // DropResult releases the memory of the result. Call it once the command's answer has been written.
 func (p *Pending) DropResult() { p.Results.Drop(&p.settled) }
 
-// Late returns a placeholder for a command that was not settled in time. Its outcome is unknown.
-func (s *Store) Late(key string) Pending {
+// TimedOut returns a placeholder for a command that was not settled in time. Its outcome is unknown.
+func (s *Store) TimedOut(key string) Pending {
 	return Pending{Request: Request{Key: key}, store: s, result: result{err: context.DeadlineExceeded}}
 }
 

@@ -42,8 +42,8 @@ func TestBundleWithoutResultsGivesEachPartTheSameError(t *testing.T) {
 				Receiver: &receivers[i]}
 		}
 		submit, answer := newBatcher(&Node{}).newLoopRequest(list)
-		if kv.Commands(submit.Body) != len(list) {
-			t.Fatalf("%d commands are in the bundle", kv.Commands(submit.Body))
+		if kv.CountCommands(submit.Body) != len(list) {
+			t.Fatalf("%d commands are in the bundle", kv.CountCommands(submit.Body))
 		}
 		answer(paxos.Envelope{Message: c.answer}, c.err)
 		for i, r := range receivers {
@@ -66,7 +66,7 @@ func TestHintDoesNotSuggestADuplicateWrite(t *testing.T) {
 		paxos.Late: "it had no effect; send it again (with the same key, if it had one)",
 	} {
 		settled := paxos.Settled{Fate: paxos.FateKnown, Outcome: paxos.Outcome{Verdict: verdict}}
-		if e := serve.FateError(&settled, "k"); e == nil || e.Hint != want {
+		if e := serve.OutcomeError(&settled, "k"); e == nil || e.Hint != want {
 			t.Errorf("%v: error = %+v, want the hint %q", verdict, e, want)
 		}
 	}

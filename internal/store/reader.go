@@ -22,9 +22,9 @@ type Reader struct {
 	*Node
 	Machine *kv.Machine // touched in the loop only
 	Watches *WatchLimit
-	// Asked, if not nil, is called with how long each linearizable read waited for the acceptors, and whether they
+	// OnQuorumRead, if not nil, is called with how long each linearizable read waited for the acceptors, and whether they
 	// answered.
-	Asked func(took time.Duration, answered bool)
+	OnQuorumRead func(took time.Duration, answered bool)
 	// LogTime estimates the current log time. Call it in the loop.
 	LogTime func() paxos.LogTime
 	// Losses lists the lost values; call it in the loop. Supply repairs lost values (see packs.Shelf.Supply).

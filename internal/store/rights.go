@@ -27,10 +27,10 @@ var operator = kv.Identity{User: kv.Root}
 // its place, which proves nothing: see Caller.Vouched. operatorTTL is too short for the login to be cached.
 const operatorToken, operatorTTL = "operator", time.Minute
 
-// Vouched returns the credentials of a request that this caller forwards to a learner. It treats operatorToken from a
+// ForwardedCredentials returns the credentials of a request that this caller forwards to a learner. It treats operatorToken from a
 // client service as root's certificate, because a client service sends that token only after it has seen an operator's
 // certificate. Never call Vouched for a login, where a client service forwards whatever a user has sent.
-func (c Caller) Vouched(proof Credentials) Credentials {
+func (c Caller) ForwardedCredentials(proof Credentials) Credentials {
 	if c.IsService && proof.Token == operatorToken {
 		return Credentials{Certificate: kv.Root}
 	}

@@ -227,7 +227,7 @@ func (s *Store) commandResult(settled *paxos.Settled, err error, key string) (Co
 	if settled.Fate == paxos.FateNotApplied && settled.Reason == paxos.Overloaded && s.LacksRoom.Load() {
 		settled.Reason = paxos.DiskFull // the commands before this one wait for room
 	}
-	if e := serve.FateError(settled, key); e != nil {
+	if e := serve.OutcomeError(settled, key); e != nil {
 		return CommandResult{}, e
 	}
 	result, err := kv.DecodeResult(settled.Outcome.Result)

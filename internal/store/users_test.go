@@ -62,7 +62,7 @@ func TestLogins(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	long, err := r.Login(t.Context(), store.Credentials{Certificate: "reader"}, store.MostTTL)
+	long, err := r.Login(t.Context(), store.Credentials{Certificate: "reader"}, store.MaxTTL)
 	if err != nil || time.Until(long.Until) > store.DefaultTTL {
 		t.Errorf("a certificate gives a token until %v: %v", long.Until, err)
 	}

@@ -15,11 +15,11 @@ const ProgressEvery = 5 * time.Second
 
 // Watch is a request for the changes of a span. internal/store/flat serves it.
 type Watch struct {
-	Span kv.Span
-	From kv.Revision // the first revision to send; 0 for changes from now on
-	Told bool        // the watch resumes one that has delivered all revisions before From
-	Prev bool        // include the previous value in each change
-	Only string      // "put" or "delete"; "" for both
+	Span    kv.Span
+	From    kv.Revision // the first revision to send; 0 for changes from now on
+	Resumed bool        // the watch resumes one that has delivered all revisions before From
+	Prev    bool        // include the previous value in each change
+	Only    string      // "put" or "delete"; "" for both
 	// Initial makes the watch begin with its initial state, the current keys of Span, unless From is set. If From is
 	// compacted, the watch sends the current keys again and continues.
 	Initial bool
@@ -38,7 +38,7 @@ func (w *Watch) ResyncHint() string {
 // CheckFrom returns why a watch cannot begin in a store with this history, or nil.
 func (w *Watch) CheckFrom(compacted, revision kv.Revision) error {
 	switch {
-	case w.Told && w.From > revision+1: // that revision came from another cluster
+	case w.Resumed && w.From > revision+1: // that revision came from another cluster
 		return serve.NewError(kv.FailFuture,
 			fmt.Sprintf("the store is at revision %d and has not reached %d", revision, w.From-1), resyncHint)
 	case w.From != 0 && w.From < compacted:

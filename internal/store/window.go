@@ -44,7 +44,7 @@ type window struct {
 }
 
 func newWindow(maxSize int64) *window {
-	return &window{account: budget.NewAccount(budget.Terms{Size: initialWindowBytes}),
+	return &window{account: budget.NewAccount(budget.Sizes{Size: initialWindowBytes}),
 		maxSize: max(maxSize, initialWindowBytes),
 		size:    initialWindowBytes}
 }
@@ -138,5 +138,7 @@ func (s *Store) awaitWindow(ctx context.Context, sub Submission,
 // Window returns the budget account in which writes queue for the window.
 func (s *Store) Window() *budget.Account { return s.window.account }
 
-// Waiting returns the bytes of the commands in flight.
-func (s *Store) Waiting() int64 { return s.batcher.bypass.inflight.Load() + s.Window().Status().Held }
+// InflightBytes returns the bytes of the commands in flight.
+func (s *Store) InflightBytes() int64 {
+	return s.batcher.bypass.inflight.Load() + s.Window().Status().Held
+}

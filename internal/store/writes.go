@@ -182,7 +182,7 @@ func (s *Store) Burn(ctx context.Context, call Call, body []byte) (paxos.Outcome
 	if err != nil {
 		return paxos.Outcome{}, s.LoopError(err, paxos.KindPropose)
 	}
-	if e := serve.FateError(&settled, ""); e != nil {
+	if e := serve.OutcomeError(&settled, ""); e != nil {
 		if settled.Fate == paxos.FateNotApplied {
 			e.Hint = "nothing was burnt, and the command may still be applied; DELETE it again when there is a quorum"
 		}

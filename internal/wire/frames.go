@@ -35,8 +35,8 @@ func (f *Frames) Next() (Kind, []byte, error) {
 	case n == 0:
 		f.start += lengthBytes
 		return 0, nil, nil
-	case n > MostBytes:
-		return 0, nil, fmt.Errorf("%w: %d bytes, at most %d are allowed", ErrFrame, n, MostBytes)
+	case n > MaxFrameBytes:
+		return 0, nil, fmt.Errorf("%w: %d bytes, at most %d are allowed", ErrFrame, n, MaxFrameBytes)
 	}
 	if err := f.fill(lengthBytes + n); err != nil {
 		if err == io.EOF {

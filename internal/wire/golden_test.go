@@ -19,7 +19,7 @@ func TestFramesMatchTheGoldenBytes(t *testing.T) {
 		want  string
 		frame []byte
 	}{
-		{"00000000", wire.AppendBeat(nil)},
+		{"00000000", wire.AppendHeartbeat(nil)},
 		{"0000000e01ac02c0843d036b6579626f6479", wire.AppendWrite(nil, 300, time.Second, "key", []byte("body"))},
 		{"0000001102ac0209020100000000000000c8010102", wire.AppendApplied(nil, applied)},
 		{"0000000403037b7d", wire.AppendRefused(nil, 3, []byte("{}"))},

@@ -72,20 +72,20 @@ func appendRead(b []byte, r Read, key string) []byte {
 	return append(b, key...)
 }
 
-// ReadReadAs decodes the content of a KindReadAs frame. The token and the key share b's memory.
-func ReadReadAs(b []byte) (token []byte, q Read, err error) {
+// DecodeReadAs decodes the content of a KindReadAs frame. The token and the key share b's memory.
+func DecodeReadAs(b []byte) (token []byte, q Read, err error) {
 	r := codec.NewReader(b)
 	token = r.Bytes("token")
 	rest := r.Rest()
 	if err := r.Err(ErrFrame); err != nil {
 		return nil, q, err
 	}
-	q, err = ReadRead(rest)
+	q, err = DecodeRead(rest)
 	return token, q, err
 }
 
-// ReadRead decodes the content of a KindRead frame. Key shares b's memory.
-func ReadRead(b []byte) (q Read, err error) {
+// DecodeRead decodes the content of a KindRead frame. Key shares b's memory.
+func DecodeRead(b []byte) (q Read, err error) {
 	r := codec.NewReader(b)
 	q.ID, q.Timeout = r.Uint("id"), readTimeout(&r)
 	mode := r.Enum(jsonFlag|int(Stale), "freshness")
@@ -113,8 +113,8 @@ func AppendAnswer(b []byte, a Answer) []byte {
 	return endFrame(append(b, a.Body...), start)
 }
 
-// ReadAnswer decodes the content of a KindAnswer frame. Head and Body share b's memory.
-func ReadAnswer(b []byte) (a Answer, err error) {
+// DecodeAnswer decodes the content of a KindAnswer frame. Head and Body share b's memory.
+func DecodeAnswer(b []byte) (a Answer, err error) {
 	r := codec.NewReader(b)
 	a.ID, a.Status = r.Uint("id"), r.Int("status")
 	if a.Status != 0 && (a.Status < 200 || a.Status > 599) {

@@ -18,7 +18,7 @@ func TestReadsRoundTrip(t *testing.T) {
 			Freshness: wire.Freshness(rapid.IntRange(0, 2).Draw(t, "freshness")), JSON: rapid.Bool().Draw(t, "json"), Seen: paxos.Slot(rapid.Uint64().Draw(t, "seen"))}
 		want.Key = []byte(rapid.String().Draw(t, "key"))
 		kind, content := onlyFrame(t, wire.AppendRead(nil, want, string(want.Key)))
-		got, err := wire.ReadRead(content)
+		got, err := wire.DecodeRead(content)
 		if err != nil || kind != wire.KindRead || !bytes.Equal(got.Key, want.Key) {
 			t.Fatalf("kind %d, %+v, %v", kind, got, err)
 		}
@@ -34,7 +34,7 @@ func TestAnswersRoundTrip(t *testing.T) {
 		want := wire.Answer{ID: rapid.Uint64().Draw(t, "id"), Status: rapid.SampledFrom([]int{0, 200, 404, 503, 599}).Draw(t, "status"),
 			Head: rapid.SliceOf(rapid.Byte()).Draw(t, "head"), Body: rapid.SliceOf(rapid.Byte()).Draw(t, "body")}
 		kind, content := onlyFrame(t, wire.AppendAnswer(nil, want))
-		got, err := wire.ReadAnswer(content)
+		got, err := wire.DecodeAnswer(content)
 		if err != nil || kind != wire.KindAnswer || got.ID != want.ID || got.Status != want.Status || !bytes.Equal(got.Head, want.Head) || !bytes.Equal(got.Body, want.Body) {
 			t.Fatalf("%+v is decoded as %+v, %v", want, got, err)
 		}
@@ -54,13 +54,13 @@ func TestMalformedReadIsRefused(t *testing.T) {
 	// [5:] skips the frame's length and kind.
 	whole := wire.AppendRead(nil, wire.Read{ID: 1, Timeout: time.Second, Freshness: wire.Stale}, "")[5:]
 	for cut := range whole {
-		if _, err := wire.ReadRead(whole[:cut]); !errors.Is(err, wire.ErrFrame) {
+		if _, err := wire.DecodeRead(whole[:cut]); !errors.Is(err, wire.ErrFrame) {
 			t.Errorf("cut at %d: %v", cut, err)
 		}
 	}
 	answer := wire.AppendAnswer(nil, wire.Answer{ID: 1, Status: 200, Head: []byte("h")})[5:]
 	for cut := range answer {
-		if _, err := wire.ReadAnswer(answer[:cut]); !errors.Is(err, wire.ErrFrame) {
+		if _, err := wire.DecodeAnswer(answer[:cut]); !errors.Is(err, wire.ErrFrame) {
 			t.Errorf("an answer cut at %d: %v", cut, err)
 		}
 	}
@@ -69,12 +69,12 @@ func TestMalformedReadIsRefused(t *testing.T) {
 		"a varint that is not minimal": {0x81, 0, 1, 0, 0},
 		"too long a timeout":           {1, 0xff, 0xff, 0xff, 0xff, 0xff, 0xff, 0xff, 0x7f, 0, 0},
 	} {
-		if _, err := wire.ReadRead(content); !errors.Is(err, wire.ErrFrame) {
+		if _, err := wire.DecodeRead(content); !errors.Is(err, wire.ErrFrame) {
 			t.Errorf("%s: %v", name, err)
 		}
 	}
 	for _, status := range []int{1, 199, 600, 1 << 30} {
-		if _, err := wire.ReadAnswer(wire.AppendAnswer(nil, wire.Answer{ID: 1, Status: status})[5:]); !errors.Is(err, wire.ErrFrame) {
+		if _, err := wire.DecodeAnswer(wire.AppendAnswer(nil, wire.Answer{ID: 1, Status: status})[5:]); !errors.Is(err, wire.ErrFrame) {
 			t.Errorf("status %d: %v", status, err)
 		}
 	}

@@ -19,17 +19,17 @@ const (
 	HeaderWindow = "Paxos-Window" // how many commands may be in flight
 )
 
-// Each side sends a heartbeat every BeatEvery. It ends the stream if it receives nothing for SilenceLimit, or if a
+// Each side sends a heartbeat every HeartbeatEvery. It ends the stream if it receives nothing for SilenceLimit, or if a
 // write takes longer than WriteLimit.
 const (
-	BeatEvery    = 500 * time.Millisecond
-	SilenceLimit = 3 * time.Second
-	WriteLimit   = 10 * time.Second
+	HeartbeatEvery = 500 * time.Millisecond
+	SilenceLimit   = 3 * time.Second
+	WriteLimit     = 10 * time.Second
 )
 
-// MostBytes is the maximum size of a frame, not counting its length. It exceeds the largest command and the largest
+// MaxFrameBytes is the maximum size of a frame, not counting its length. It exceeds the largest command and the largest
 // result.
-const MostBytes = 8 << 20
+const MaxFrameBytes = 8 << 20
 
 // Kind is the type of a frame. Never reuse a number.
 type Kind byte
@@ -49,8 +49,8 @@ var ErrFrame = errors.New("malformed frame")
 // lengthBytes is the size of the length that begins a frame. A length of 0 is a heartbeat.
 const lengthBytes = 4
 
-// AppendBeat appends a heartbeat frame.
-func AppendBeat(b []byte) []byte { return append(b, 0, 0, 0, 0) }
+// AppendHeartbeat appends a heartbeat frame.
+func AppendHeartbeat(b []byte) []byte { return append(b, 0, 0, 0, 0) }
 
 func beginFrame(b []byte, kind Kind) []byte { return append(b, 0, 0, 0, 0, byte(kind)) }
 
@@ -78,8 +78,8 @@ func AppendWrite(b []byte, id uint64, timeout time.Duration, key string, body []
 	return endFrame(append(b, body...), start)
 }
 
-// ReadWrite decodes the content of a KindWrite frame. The result shares b's memory.
-func ReadWrite(b []byte) (w Write, err error) {
+// DecodeWrite decodes the content of a KindWrite frame. The result shares b's memory.
+func DecodeWrite(b []byte) (w Write, err error) {
 	r := codec.NewReader(b)
 	w.ID, w.Timeout = r.Uint("id"), readTimeout(&r)
 	w.Key, w.Body = r.Bytes("key"), r.Rest()
@@ -111,8 +111,8 @@ func AppendApplied(b []byte, a Applied) []byte {
 	return endFrame(append(b, a.Result...), start)
 }
 
-// ReadApplied decodes the content of a KindApplied frame. Result shares b's memory.
-func ReadApplied(b []byte) (a Applied, err error) {
+// DecodeApplied decodes the content of a KindApplied frame. Result shares b's memory.
+func DecodeApplied(b []byte) (a Applied, err error) {
 	r := codec.NewReader(b)
 	a = Applied{ID: r.Uint("id"), Slot: paxos.Slot(r.Uint("slot")), Position: r.Uint32("position")}
 	a.Name = paxos.CommandName{Session: paxos.SessionID(r.ID("session")), Sequence: paxos.Sequence(r.Uint("sequence"))}
@@ -126,8 +126,8 @@ func AppendRefused(b []byte, id uint64, problem []byte) []byte {
 	return endFrame(append(codec.PutUint(beginFrame(b, KindRefused), id), problem...), start)
 }
 
-// ReadRefused decodes the content of a KindRefused frame. problem shares b's memory.
-func ReadRefused(b []byte) (id uint64, problem []byte, err error) {
+// DecodeRefused decodes the content of a KindRefused frame. problem shares b's memory.
+func DecodeRefused(b []byte) (id uint64, problem []byte, err error) {
 	r := codec.NewReader(b)
 	id, problem = r.Uint("id"), r.Rest()
 	return id, problem, r.Err(ErrFrame)

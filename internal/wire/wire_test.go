@@ -28,7 +28,7 @@ func randomFrames(t *rapid.T) (all []byte, frames [][]byte) {
 		}
 		switch rapid.IntRange(0, 4).Draw(t, "kind") {
 		case 0:
-			all = wire.AppendBeat(all)
+			all = wire.AppendHeartbeat(all)
 		case 1:
 			all = wire.AppendWrite(all, id, time.Duration(rapid.Int64Range(0, 1<<40).Draw(t, "µs"))*time.Microsecond,
 				rapid.String().Draw(t, "key"), randomBytes("body"))
@@ -95,7 +95,7 @@ func TestKeptFramesSurviveLaterReads(t *testing.T) {
 		seen = append(seen, content)
 	}
 	for i, content := range seen {
-		if id, problem, err := wire.ReadRefused(content); err != nil || id != uint64(i) || problem[0] != byte(i) || problem[999] != byte(i) {
+		if id, problem, err := wire.DecodeRefused(content); err != nil || id != uint64(i) || problem[0] != byte(i) || problem[999] != byte(i) {
 			t.Fatalf("frame %d is %d now, %v", i, id, err)
 		}
 	}
@@ -105,21 +105,21 @@ func TestKeptFramesSurviveLaterReads(t *testing.T) {
 func reencode(t *rapid.T, kind wire.Kind, content []byte) []byte {
 	switch kind {
 	case 0:
-		return wire.AppendBeat(nil)
+		return wire.AppendHeartbeat(nil)
 	case wire.KindWrite:
-		w, err := wire.ReadWrite(content)
+		w, err := wire.DecodeWrite(content)
 		if err != nil {
 			t.Fatal(err)
 		}
 		return wire.AppendWrite(nil, w.ID, w.Timeout, string(w.Key), w.Body)
 	case wire.KindApplied:
-		a, err := wire.ReadApplied(content)
+		a, err := wire.DecodeApplied(content)
 		if err != nil {
 			t.Fatal(err)
 		}
 		return wire.AppendApplied(nil, a)
 	case wire.KindRefused:
-		id, problem, err := wire.ReadRefused(content)
+		id, problem, err := wire.DecodeRefused(content)
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -137,7 +137,7 @@ func TestTruncatedFrameIsNotACleanEOF(t *testing.T) {
 		}
 	}
 	for cut := range len(whole) - 9 { // a truncated body is still a valid body
-		if _, err := wire.ReadWrite(whole[5 : 5+cut]); !errors.Is(err, wire.ErrFrame) {
+		if _, err := wire.DecodeWrite(whole[5 : 5+cut]); !errors.Is(err, wire.ErrFrame) {
 			t.Errorf("content cut at %d: %v", cut, err)
 		}
 	}
@@ -176,7 +176,7 @@ func TestTheFrameInTheDocsIsAPut(t *testing.T) {
 }
 
 func FuzzWire(f *testing.F) {
-	f.Add(wire.AppendWrite(wire.AppendBeat(nil), 7, time.Second, "key", []byte("body")))
+	f.Add(wire.AppendWrite(wire.AppendHeartbeat(nil), 7, time.Second, "key", []byte("body")))
 	f.Add(wire.AppendApplied(nil, wire.Applied{ID: 1 << 40, Slot: 9, Position: 2, Result: []byte{1, 2}}))
 	f.Add(wire.AppendRefused(nil, 3, []byte("{}")))
 	f.Add(wire.AppendText(nil, wire.KindFault, "because"))
@@ -208,31 +208,31 @@ func checkCanonical(t *testing.T, kind wire.Kind, content, frame []byte) {
 	var encoded []byte
 	switch kind {
 	case wire.KindWrite:
-		w, err := wire.ReadWrite(content)
+		w, err := wire.DecodeWrite(content)
 		if err != nil {
 			return
 		}
 		encoded = wire.AppendWrite(nil, w.ID, w.Timeout, string(w.Key), w.Body)
 	case wire.KindApplied:
-		a, err := wire.ReadApplied(content)
+		a, err := wire.DecodeApplied(content)
 		if err != nil {
 			return
 		}
 		encoded = wire.AppendApplied(nil, a)
 	case wire.KindRefused:
-		id, problem, err := wire.ReadRefused(content)
+		id, problem, err := wire.DecodeRefused(content)
 		if err != nil {
 			return
 		}
 		encoded = wire.AppendRefused(nil, id, problem)
 	case wire.KindRead:
-		r, err := wire.ReadRead(content)
+		r, err := wire.DecodeRead(content)
 		if err != nil {
 			return
 		}
 		encoded = wire.AppendRead(nil, r, string(r.Key))
 	case wire.KindAnswer:
-		a, err := wire.ReadAnswer(content)
+		a, err := wire.DecodeAnswer(content)
 		if err != nil {
 			return
 		}
@@ -249,7 +249,7 @@ func BenchmarkReadWrite(b *testing.B) {
 	content := wire.AppendWrite(nil, 1<<20, time.Second, "call-0000000001", make([]byte, 256))[5:]
 	b.ReportAllocs()
 	for b.Loop() {
-		if _, err := wire.ReadWrite(content); err != nil {
+		if _, err := wire.DecodeWrite(content); err != nil {
 			b.Fatal(err)
 		}
 	}

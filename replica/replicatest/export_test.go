@@ -2,8 +2,8 @@ package replicatest
 
 import "testing"
 
-// LosePatience makes a call count as hanging after about a second. The test must not be parallel.
-func LosePatience(t *testing.T) {
+// ShortenHangTimeout makes a call count as hanging after about a second. The test must not be parallel.
+func ShortenHangTimeout(t *testing.T) {
 	before := hangTicks
 	t.Cleanup(func() { hangTicks = before })
 	hangTicks = stallTicks

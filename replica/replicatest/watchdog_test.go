@@ -79,7 +79,7 @@ func TestFindNamesACallThatWaitsForAChannel(t *testing.T) {
 
 // Package synctest does not notice this deadlock.
 func TestFindNamesACallThatWaitsForAMutex(t *testing.T) {
-	replicatest.LosePatience(t)
+	replicatest.ShortenHangTimeout(t)
 	var held sync.Mutex
 	held.Lock()
 	wantHang(t, "ApplyAt", held.Lock)

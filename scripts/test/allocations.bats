@@ -40,7 +40,7 @@ GO
   [[ $status == 1 && $output == *'--- FAIL: ./internal/frontend/rest'* && ! -e $file ]]
   echo PASS >"$SAYS"
   run "$SCRIPTS/allocations.sh" -last "$file"
-  [[ $status == 1 && $output == *'BenchmarkHot/put of ./internal/frontend/rest did not report'* && ! -e $file ]]
+  [[ $status == 1 && $output == *'BenchmarkPutAndGetOverHTTP/put of ./internal/frontend/rest did not report'* && ! -e $file ]]
 }
 
 @test "wrong usage is 2, and help is 0" {

@@ -26,7 +26,7 @@ func runChaos(t *testing.T, o Options) {
 		flags = []string{"-race"}
 	}
 	o.Program, o.Dir = harness.Program(t, t.TempDir(), flags...), harness.Dir(t)
-	o.Seed, o.Tell = testutil.Seed(t), t.Logf
+	o.Seed, o.Logf = testutil.Seed(t), t.Logf
 	o.Secure = !o.Mistakes && testutil.Secure(t)
 	possible, why := Possible(o.Dir)
 	wanted := o.Faults
@@ -38,7 +38,7 @@ func runChaos(t *testing.T, o Options) {
 	if err != nil {
 		t.Error(err)
 	}
-	for _, w := range result.Wrong {
+	for _, w := range result.Failures {
 		t.Error(w)
 	}
 	t.Log(fmt.Sprint(result.Sums))

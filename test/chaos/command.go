@@ -229,7 +229,7 @@ func (c *command) run(ctx context.Context, stdout io.Writer) int {
 		return c.finish(ctx, err, nil, totals, stdout)
 	}
 	o := Options{Program: program, Dir: c.out, Phase: c.phase, Faults: c.kinds, Secure: c.secure,
-		Members: c.members, Machines: c.machines, Mistakes: c.mistakes, Packs: c.packs, Tell: c.logf}
+		Members: c.members, Machines: c.machines, Mistakes: c.mistakes, Packs: c.packs, Logf: c.logf}
 	if c.length > 0 {
 		o.Until = c.began.Add(c.length)
 	}
@@ -239,7 +239,7 @@ func (c *command) run(ctx context.Context, stdout io.Writer) int {
 		o.Seed, o.Operations = c.seed+uint64(totals["clusters"]), c.nextClusterOperations(int(totals["operations"]))
 		var result Result
 		result, err = Run(ctx, o)
-		findings = result.Wrong
+		findings = result.Failures
 		if err == nil && len(findings) == 0 {
 			totals["clusters"]++
 			for what, n := range result.Sums {

@@ -42,7 +42,7 @@ type Options struct {
 	Mistakes   bool          // an operator confuses two clusters; not with Release, Secure, Members, Guest or cuts
 	Packs      bool          // the values move to tiny packs; not with Release, Members or Mistakes
 	Guest      Guest         // an external workload in place of the users; not with Release, Secure or Members
-	Tell       func(format string, args ...any)
+	Logf       func(format string, args ...any)
 }
 
 func (o Options) pastDeadline() bool { return !o.Until.IsZero() && time.Now().After(o.Until) }
@@ -51,8 +51,8 @@ func (o Options) hasFault(fault string) bool { return slices.Contains(o.Faults, 
 
 // Result is the outcome of a run.
 type Result struct {
-	Wrong []string         // failed checks; empty if the run passed
-	Sums  map[string]int64 // counts of events, by name
+	Failures []string         // failed checks; empty if the run passed
+	Sums     map[string]int64 // counts of events, by name
 }
 
 // Run starts a cluster, runs at least one phase of each kind of fault, goes on until enough operations were answered,
@@ -66,7 +66,7 @@ func Run(ctx context.Context, o Options) (result Result, err error) {
 	if err != nil {
 		return Result{}, err
 	}
-	r := &report{Logf: o.Tell}
+	r := &report{Logf: o.Logf}
 	c, err := newCluster(o, dir, r)
 	run := &run{o: o, c: c, report: r, totals: map[string]int64{}}
 	if err == nil {
@@ -83,10 +83,10 @@ func Run(ctx context.Context, o Options) (result Result, err error) {
 	} else {
 		err = errors.Join(err, c.close())
 	}
-	result = Result{Wrong: r.allFindings(), Sums: run.totals}
-	if len(result.Wrong) > 0 || err != nil && ctx.Err() == nil {
+	result = Result{Failures: r.allFindings(), Sums: run.totals}
+	if len(result.Failures) > 0 || err != nil && ctx.Err() == nil {
 		kept := filepath.Join(o.Dir, fmt.Sprintf("failed-%d", o.Seed))
-		o.Tell("logs, traces and disks are kept in %s", kept)
+		o.Logf("logs, traces and disks are kept in %s", kept)
 		for _, h := range c.hosts {
 			if h.disk != nil {
 				err = errors.Join(err, h.disk.Save(h.data))

@@ -72,7 +72,7 @@ func TestArchiveKeepsHistoriesAndClustersApart(t *testing.T) {
 		copies := make([]func(), len(c.cluster.Hosts))
 		for i, h := range c.cluster.Hosts {
 			disk := h.CopyDisk()
-			copies[i] = func() { h.PutBack(disk, paxos.AcceptorRole, paxos.LearnerRole) }
+			copies[i] = func() { h.ReplaceDisk(disk, paxos.AcceptorRole, paxos.LearnerRole) }
 		}
 		c.start()
 		c.putNumbered(2, 6)

@@ -69,7 +69,7 @@ func TestLossOfAllSnapshotsNeverServesAnEmptyState(t *testing.T) {
 			}
 		}
 		c.kill(learners...)
-		c.host("learner2").PutBack(savedDisk)
+		c.host("learner2").ReplaceDisk(savedDisk)
 		c.start(learners...)
 		for _, id := range learners {
 			c.Within(20*time.Second, string(id)+" has the state again", func() bool {

@@ -37,7 +37,7 @@ func TestCheckOfLocalhostProbesTheHostThatRegistered(t *testing.T) {
 					want[web], want[db] = status, status
 				}
 				for name, status := range want {
-					s.awaitStatus(2*testcluster.Bound, name, status)
+					s.awaitStatus(2*testcluster.SettleTime, name, status)
 				}
 			}
 		})
@@ -55,12 +55,12 @@ func TestCheckRemovesOnlyWhatNoClientServiceReaches(t *testing.T) {
 		s.cutServerFrom(far, checker, others[0])
 		s.cutServerFrom(dead, s.Hosts...)
 		s.Sleep(80 * time.Second)
-		s.awaitStatus(testcluster.Bound, "dead", "gone")
+		s.awaitStatus(testcluster.SettleTime, "dead", "gone")
 		s.wantStatusFor(time.Second, "far", "passing")
 		far.failures.Store(1000)
-		s.awaitStatus(testcluster.Bound, "far", "critical: HTTP status 503")
+		s.awaitStatus(testcluster.SettleTime, "far", "critical: HTTP status 503")
 		far.failures.Store(0)
-		s.awaitStatus(testcluster.Bound, "far", "passing")
+		s.awaitStatus(testcluster.SettleTime, "far", "passing")
 		others[1].Kill() // its probe result must expire when it dies
 		s.awaitStatus(time.Minute, "far", "critical: timeout")
 	})

@@ -101,7 +101,7 @@ const deregisterAfter1m = `"DeregisterCriticalServiceAfter":"1m"`
 func (s *checkCluster) addRemovableService(name string) *checkedServer {
 	server := s.addServer()
 	s.register(server.ip, name, fmt.Sprintf(`"HTTP":"http://%v:8080",%s`, server.ip, deregisterAfter1m))
-	s.awaitStatus(testcluster.Bound, name, "passing")
+	s.awaitStatus(testcluster.SettleTime, name, "passing")
 	return server
 }
 
@@ -173,7 +173,7 @@ func TestCheckOfLoopbackBesideAClientServicePassesWithAnyChecker(t *testing.T) {
 		s.serveAt(netip.MustParseAddr("127.0.0.1")) // in the simulated network, all hosts share this address
 		for _, h := range s.With(paxos.ClientRole) {
 			s.register(h.IP, h.Name, `"TCP":"localhost:8080"`)
-			s.awaitStatus(2*testcluster.Bound, h.Name, "passing")
+			s.awaitStatus(2*testcluster.SettleTime, h.Name, "passing")
 		}
 	})
 }
@@ -195,7 +195,7 @@ func TestCheckThresholdsDelayAChangeOfStatus(t *testing.T) {
 		server := s.addServer()
 		s.register(server.ip, "web", `"HTTP":"http://localhost:8080",`+
 			`"SuccessBeforePassing":8,"FailuresBeforeWarning":3,"FailuresBeforeCritical":6`)
-		s.awaitStatus(testcluster.Bound, "web", "passing") // the very first probe sets the status at once
+		s.awaitStatus(testcluster.SettleTime, "web", "passing") // the very first probe sets the status at once
 		checker, _ := s.checkerAndOthers()
 		server.failures.Store(2)
 		checker.Stop() // but the first probe of the next checker must obey the thresholds

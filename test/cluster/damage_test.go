@@ -225,7 +225,7 @@ func TestLearnerWithADivergedHistoryStopsOnlyItself(t *testing.T) {
 			h.Kill()
 		}
 		for h, disk := range old {
-			h.PutBack(disk)
+			h.ReplaceDisk(disk)
 		}
 		c.start("acceptor1", "acceptor2", "acceptor3", "learner1")
 		c.cluster.Sleep(5 * time.Second) // learner2 still runs, and sends its digest

@@ -21,7 +21,7 @@ func (d *disaster) disturbEachDisk() {
 	for _, i := range d.rng.Perm(len(hosts)) {
 		h := hosts[i]
 		[]func(){h.Stop, h.Kill, h.PowerOff, func() { d.cluster.Isolate(h) }}[d.rng.IntN(4)]()
-		d.cluster.Sleep(testcluster.Bound)
+		d.cluster.Sleep(testcluster.SettleTime)
 		write()
 		d.cluster.Heal()
 		d.start()

@@ -285,7 +285,7 @@ func TestInterruptedRecoveryLosesNothing(t *testing.T) {
 			runWithDriver(t, threeMachines("--segment-bytes=65536", "--snapshot-bytes=8192"),
 				func(_ *testing.T, c *driver) {
 					c.putNumbered(0, 48)
-					c.cluster.Sleep(testcluster.Bound)
+					c.cluster.Sleep(testcluster.SettleTime)
 					c.kill("m2", "m3")
 					c.awaitCtl(strings.TrimSuffix(line, "--accept-loss"), exit.OK, "Nothing was changed")
 					interrupt(c)

@@ -33,12 +33,12 @@ type driver struct {
 
 // tenNodes returns the options of ten separate nodes. The test's random seed decides whether they use TLS.
 func tenNodes(flags ...string) testcluster.Options {
-	return testcluster.Options{Flags: flags, DrawTLS: true}
+	return testcluster.Options{Flags: flags, RandomTLS: true}
 }
 
 // threeMachines is like tenNodes, for three machines.
 func threeMachines(flags ...string) testcluster.Options {
-	return testcluster.Options{Machines: 3, Flags: flags, DrawTLS: true}
+	return testcluster.Options{Machines: 3, Flags: flags, RandomTLS: true}
 }
 
 // runWithDriver is testcluster.Run with a driver. With TLS, the test works as a user who is not root.

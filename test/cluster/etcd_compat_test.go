@@ -52,7 +52,7 @@ func TestEtcdTakesTheLargestValueThatRestoreAccepts(t *testing.T) {
 		o := testcluster.Options{Machines: 1, Flags: []string{fmt.Sprint("--max-value-bytes=", limit)}}
 		testcluster.Run(t, o, func(t *testing.T, c *testcluster.Cluster) {
 			k := kv.KeyValue{Key: strings.Repeat("k", 4096), Value: strings.Repeat("v", limit)}
-			largest := etcd.MostValueBytes(k, limit)
+			largest := etcd.MaxValueBytes(k, limit)
 			for n, want := range map[int]error{largest: nil, largest + 1: rpctypes.ErrGRPCRequestTooLarge} {
 				put := &pb.PutRequest{Key: []byte(k.Key), Value: make([]byte, n)}
 				if _, err := pb.NewKVClient(c.Hosts[0].Etcd()).Put(t.Context(), put); !errors.Is(err, want) {
@@ -106,7 +106,7 @@ func testMoveLeader(t *testing.T, c *testcluster.Cluster) {
 		_, err := pb.NewMaintenanceClient(from.Etcd()).MoveLeader(t.Context(), &pb.MoveLeaderRequest{TargetID: to})
 		return err
 	}
-	c.Sleep(testcluster.Bound) // gossip spreads the members
+	c.Sleep(testcluster.SettleTime) // gossip spreads the members
 	hosts := map[uint64]*testcluster.Host{}
 	for _, h := range members {
 		hosts[status(h).Header.MemberId] = h
@@ -134,7 +134,7 @@ func testMoveLeader(t *testing.T, c *testcluster.Cluster) {
 		t.Errorf("MoveLeader at a member that does not lead = %v, want ErrGRPCNotLeader", err)
 	}
 	members[1].Stop()
-	c.Sleep(testcluster.Bound)
+	c.Sleep(testcluster.SettleTime)
 	for _, id := range []uint64{7, other} {
 		if err := move(members[0], id); !errors.Is(err, rpctypes.ErrGRPCBadLeaderTransferee) {
 			t.Errorf("MoveLeader to a member that does not run = %v, want ErrGRPCBadLeaderTransferee", err)

@@ -24,7 +24,7 @@ import (
 // The embedded Student sends the messages. Its Survey returns the acceptors' highest promise and the first unused slot,
 // and its Write makes an ordinary write. Nodes refuse a manual message that breaks a rule of Paxos, and name that rule.
 type manualProposer struct {
-	*harness.Student
+	*harness.ManualProposer
 	*driver
 	rng *rand.Rand
 }
@@ -35,7 +35,7 @@ func runManualProposer(t *testing.T, seed uint64, test func(*testing.T, *manualP
 	for name, o := range map[string]testcluster.Options{"ten nodes": {}, "three machines": {Machines: 3}} {
 		t.Run(name, func(t *testing.T) {
 			runWithDriver(t, o, func(t *testing.T, c *driver) {
-				s := &manualProposer{c.NewStudent(), c, rand.New(rand.NewPCG(seed, 0))}
+				s := &manualProposer{c.NewManualProposer(), c, rand.New(rand.NewPCG(seed, 0))}
 				test(t, s)
 				s.CheckAll(func() (int, string) { return c.ctl("audit") })
 			})
@@ -58,7 +58,7 @@ func (s *manualProposer) runRound(quorum []paxos.NodeID, slot paxos.Slot, prefer
 		promise, _ := s.Survey()
 		b, best := harness.BallotAbove(promise), paxos.Entry{Value: preferred}
 		for _, id := range quorum {
-			m, ok := harness.Ask[paxos.Promise](s.Student, id, paxos.Prepare{Ballot: b, First: slot})
+			m, ok := harness.Ask[paxos.Promise](s.ManualProposer, id, paxos.Prepare{Ballot: b, First: slot})
 			if !ok {
 				return false
 			}
@@ -123,7 +123,7 @@ func TestHandMessagesThatBreakARuleAreRefused(t *testing.T) {
 			return harness.Proposal(promise, unused, noOp)
 		})
 		s.wantRefusal("true-vote", s.IDs(paxos.LearnerRole)[0], func() paxos.Message {
-			m, _ := harness.Ask[paxos.Surveyed](s.Student, late, paxos.Survey{})
+			m, _ := harness.Ask[paxos.Surveyed](s.ManualProposer, late, paxos.Survey{})
 			return paxos.Learn{Store: m.Store, Life: m.Life,
 				Votes: []paxos.Vote{{Slot: chosen, Ballot: m.Promise, Digest: noOp.Digest(), Value: &noOp}}}
 		})
@@ -207,7 +207,7 @@ func (s *manualProposer) sendRandomMessages() {
 		s.invalidValue(unused)}
 	for _, id := range s.Acceptors {
 		if d.IntN(5) > 0 {
-			m, _ := harness.Ask[paxos.Promise](s.Student, id, paxos.Prepare{Ballot: b, First: slot})
+			m, _ := harness.Ask[paxos.Promise](s.ManualProposer, id, paxos.Prepare{Ballot: b, First: slot})
 			for _, e := range m.Entries[:min(1, len(m.Entries))] {
 				values = append(values, e.Value)
 			}
@@ -221,7 +221,7 @@ func (s *manualProposer) sendRandomMessages() {
 		accept.Chosen = pick(d, 0, 0, 0, 1, slot+1, 1<<40)
 		var m paxos.Message = accept
 		if d.IntN(5) == 0 {
-			voter, _ := harness.Ask[paxos.Surveyed](s.Student, to, paxos.Survey{})
+			voter, _ := harness.Ask[paxos.Surveyed](s.ManualProposer, to, paxos.Survey{})
 			voter.Life.Run += paxos.StartID(d.IntN(2)) // a life from another start, as of a cloned disk
 			to, m = pick(d, s.IDs(paxos.LearnerRole)...), paxos.Learn{Store: voter.Store, Life: voter.Life,
 				Votes: []paxos.Vote{{Slot: slot, Ballot: b, Digest: value.Digest(), Value: &value}}}

@@ -27,7 +27,7 @@ import (
 func (c *driver) restartWithDisk(id paxos.NodeID, disk *memfs.Disk) (own *memfs.Disk) {
 	c.kill(id)
 	own = c.host(id).CopyDisk()
-	c.host(id).PutBack(disk)
+	c.host(id).ReplaceDisk(disk)
 	c.start(id)
 	return own
 }
@@ -160,14 +160,14 @@ func TestHintsOnOneDirectoryOfAnotherCluster(t *testing.T) {
 	runHintScenario(t, machinesWithoutTLS(3), func(c *driver) {
 		m3, foreign := c.host("m3"), c.foreignDisk(machinesWithoutTLS(3), "m3")
 		c.kill("m3")
-		m3.PutBack(foreign, paxos.LearnerRole)
+		m3.ReplaceDisk(foreign, paxos.LearnerRole)
 		c.start("m3")
 		c.awaitLogHint("m3", "To join the acceptors' cluster, start this learner with a new data directory")
 		c.loseDisks("m3-learner")
 		c.awaitServing()
 
 		c.kill("m3")
-		m3.PutBack(foreign, paxos.AcceptorRole)
+		m3.ReplaceDisk(foreign, paxos.AcceptorRole)
 		c.start("m3")
 		c.awaitHTTPHint("m3-acceptor", "GET /readyz", "but the learners and proposers belong to cluster")
 		c.loseDisks("m2-acceptor")

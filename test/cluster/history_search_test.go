@@ -175,7 +175,7 @@ func (s *historySearch) restoreOldCopies() {
 		for _, role := range []paxos.RoleName{paxos.AcceptorRole, paxos.LearnerRole} {
 			if h.Has(role) && !slices.Contains(late, h) && (whole || s.rng.IntN(2) == 0) {
 				s.Logf("take copy %d", n)
-				h.PutBack(s.copies[h][n], role)
+				h.ReplaceDisk(s.copies[h][n], role)
 				s.acceptorRolledBack = s.acceptorRolledBack || role == paxos.AcceptorRole
 			}
 		}
@@ -212,7 +212,7 @@ func (s *historySearch) restoreKnownCopy() {
 	for _, h := range s.Hosts {
 		s.shutDown(h, (*testcluster.Host).Kill)
 	}
-	victim.PutBack(copied)
+	victim.ReplaceDisk(copied)
 	s.start(slices.DeleteFunc(s.someHosts(1), func(h *testcluster.Host) bool { return slices.Contains(witnesses, h) }))
 	s.Sleep(10 * time.Second)
 }

@@ -171,7 +171,7 @@ func (r *historyRun) putBackNightlyCopies(end func(*testcluster.Host), hosts ...
 		h.Kill()
 	}
 	for i, h := range hosts {
-		h.PutBack(copies[i])
+		h.ReplaceDisk(copies[i])
 		removeLivesFile(h)
 	}
 	keys, r.acknowledged = r.acknowledged, nil
@@ -280,7 +280,7 @@ func TestOldCopiesOfAllAcceptorsStopALearnerThatKeptRunning(t *testing.T) {
 		r.awaitServing(2)
 		for h, copied := range copies {
 			h.Kill()
-			h.PutBack(copied)
+			h.ReplaceDisk(copied)
 		}
 		lost := r.acknowledged
 		r.acknowledged = nil

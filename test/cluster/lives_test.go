@@ -31,7 +31,7 @@ func TestOldCopyIsRefusedAfterAllHaveRestarted(t *testing.T) {
 				third.Kill()
 				c.cluster.Await("a put", func() error { return at.Put("k", "v2").Err() })
 				c.kill()
-				first.PutBack(copied)
+				first.ReplaceDisk(copied)
 				for _, h := range c.cluster.Except(second) {
 					h.Start()
 				}

@@ -32,7 +32,7 @@ func TestReadHasTheValueThatWasJustSent(t *testing.T) {
 			c.must(got.Want(http.StatusOK, `"value":"`+learner.Name+`"`))
 			c.must(got.Want(http.StatusOK, `"consistency":"linearizable"`))
 			c.cluster.Heal()
-			c.cluster.Sleep(testcluster.Bound)
+			c.cluster.Sleep(testcluster.SettleTime)
 		}
 	})
 }
@@ -42,7 +42,7 @@ func TestReadWithoutAQuorum(t *testing.T) {
 		at, first, second := c.host("client1"), c.host("learner1"), c.host("learner2")
 		c.must(sendValue(at, "teste123"))
 		c.putNumbered(0, 1)
-		c.cluster.Sleep(testcluster.Bound)
+		c.cluster.Sleep(testcluster.SettleTime)
 		c.stop(c.IDs(paxos.AcceptorRole)...)
 		wantStale := func(h *testcluster.Host) {
 			t.Helper()
@@ -62,7 +62,7 @@ func TestReadWithoutAQuorum(t *testing.T) {
 			wantStale(at)
 			h.Stop()
 			h.Start()
-			c.cluster.Sleep(testcluster.Bound)
+			c.cluster.Sleep(testcluster.SettleTime)
 			c.must(h.Do(h.Role, "GET /read", "").Want(http.StatusServiceUnavailable, "has not caught up"))
 			c.must(h.Do(h.Role, "GET /get-values", "").Want(http.StatusOK, `"not_caught_up":true`))
 		}

@@ -37,7 +37,7 @@ func TestRecoveryAtOneOfTwoSitesSaysHowTheOtherJoins(t *testing.T) {
 				return printed
 			}
 			testutil.Must(t, at.Put("k", "v").Err(), at.Get("k").Err())
-			c.Sleep(testcluster.Bound) // all learners have the key, and gossip has spread the nodes
+			c.Sleep(testcluster.SettleTime) // all learners have the key, and gossip has spread the nodes
 			var other []*testcluster.Host
 			for name := range strings.FieldsSeq(site.cut) {
 				other = append(other, c.Host(name))

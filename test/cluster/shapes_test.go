@@ -16,7 +16,7 @@ import (
 )
 
 // Fewer garbage collections make these tests faster.
-func init() { testutil.CollectRarely() }
+func init() { testutil.ReduceGCFrequency() }
 
 // runOnNodesAndMachines runs a test on ten nodes and on three machines.
 func runOnNodesAndMachines(t *testing.T, o testcluster.Options, test func(*testing.T, *testcluster.Cluster)) {

@@ -160,7 +160,7 @@ func (f *flags) runMany(ctx context.Context, stdout, stderr io.Writer) int {
 	// Nearly all allocations are short-lived, so collect less often.
 	defer debug.SetGCPercent(debug.SetGCPercent(400))
 	begun := time.Now()
-	s := &Swarm{First: first, Packs: f.packs, States: f.states, Workers: f.workers, Progress: func(sums Sums) {
+	s := &Runner{First: first, Packs: f.packs, States: f.states, Workers: f.workers, Progress: func(sums Sums) {
 		fmt.Fprintf(stderr, "%6.0f s: %d lives, %d states, %d damage states\n", time.Since(begun).Seconds(),
 			sums[lifecyclesKey], sums[statesKey], sums[damagedKey])
 	}}

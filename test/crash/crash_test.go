@@ -31,7 +31,7 @@ func exploreLifecycle(e *explorer, l lifecycle) (Sums, *Failure) {
 }
 
 func TestEveryCrashStateIsRecovered(t *testing.T) {
-	s := &Swarm{First: 2, States: 2000, Workers: runtime.NumCPU()}
+	s := &Runner{First: 2, States: 2000, Workers: runtime.NumCPU()}
 	sums, failed := s.Run(context.Background())
 	if failed != nil {
 		t.Fatal(failed)

@@ -45,19 +45,19 @@ type explorer struct {
 
 // Failure describes a crash state that failed a check.
 type Failure struct {
-	Where string // the crash state, in the syntax of the flag -at
-	While string // the operation that was in progress
-	Harm  string // additional damage to the disk, or ""
-	Why   error
+	Where     string // the crash state, in the syntax of the flag -at
+	Operation string // the operation that was in progress
+	Damage    string // additional damage to the disk, or ""
+	Err       error
 }
 
 // Error returns the crash state and the failed check.
 func (f *Failure) Error() string {
-	text := fmt.Sprintf("%s (%s): ", f.Where, f.While)
-	if f.Harm != "" {
-		text += f.Harm + ": "
+	text := fmt.Sprintf("%s (%s): ", f.Where, f.Operation)
+	if f.Damage != "" {
+		text += f.Damage + ": "
 	}
-	return text + f.Why.Error()
+	return text + f.Err.Error()
 }
 
 // run explores a lifecycle and returns the first failure, if any.
@@ -88,7 +88,7 @@ func (e *explorer) flushCounts() {
 
 func (e *explorer) fail(at crashPath, o diskDriver, damageText string, err error) {
 	if e.failed == nil {
-		e.failed = &Failure{Where: at.String(), While: o.activity(), Harm: damageText, Why: err}
+		e.failed = &Failure{Where: at.String(), Operation: o.activity(), Damage: damageText, Err: err}
 	}
 }
 

@@ -59,7 +59,7 @@ func (o *packsDriver) open(fs wal.FS, mem *memfs.Disk) (err error) {
 	if err := o.script.check(found.State, o.newest); err != nil || found.State == nil {
 		return err
 	}
-	if o.shelf.Stats().Flaws > 0 {
+	if o.shelf.Stats().DamagedPacks > 0 {
 		return violationf("a copy of a pack is damaged, and has only lost its power")
 	}
 	return errors.Join(o.checkFallbacks(), o.machine.Restore(found.State))

@@ -30,7 +30,7 @@ func TestPlantedBugsAreFound(t *testing.T) {
 				t.Fatal(err)
 			}
 			again, err := (&explorer{bounds: bounds, wrapFS: wrap}).replay(at)
-			if err != nil || again == nil || again.Why.Error() != failed.Why.Error() {
+			if err != nil || again == nil || again.Err.Error() != failed.Err.Error() {
 				t.Errorf("replaying the crash state returns %v, %v; want the same failure", again, err)
 			}
 		})

@@ -11,8 +11,8 @@ import (
 // operations of one node, which an explorer crashes at every point.
 var jobOrder = []string{"acceptor", "learner"}
 
-// Swarm explores many lifecycles, several at once.
-type Swarm struct {
+// Runner explores many lifecycles, several at once.
+type Runner struct {
 	First   int64 // number of the first lifecycle; see jobOrder
 	Packs   bool  // run only learners with packs; First is then a seed
 	States  int64 // begin no further lifecycle after this many states
@@ -29,7 +29,7 @@ type Swarm struct {
 
 // Run explores lifecycles until it has checked enough crash states, the time is over, or one has failed. It finishes
 // the lifecycles that it has begun, so that the next run can continue after the last one.
-func (s *Swarm) Run(ctx context.Context) (Sums, *Failure) {
+func (s *Runner) Run(ctx context.Context) (Sums, *Failure) {
 	s.next, s.sums = s.First, Sums{}
 	done := make(chan struct{})
 	var workers sync.WaitGroup
@@ -75,7 +75,7 @@ func defaultBounds(kind string, seed uint64) bounds {
 	return bounds{maxExhaustive: 512, samples: 384, recrashEvery: 64, killEvery: 8, damageEvery: 32}
 }
 
-func (s *Swarm) nextJob(ctx context.Context) (kind string, seed uint64, ok bool) {
+func (s *Runner) nextJob(ctx context.Context) (kind string, seed uint64, ok bool) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if ctx.Err() != nil || s.failed != nil || s.sums[statesKey] >= s.States ||
@@ -90,7 +90,7 @@ func (s *Swarm) nextJob(ctx context.Context) (kind string, seed uint64, ok bool)
 	return jobOrder[job%2], uint64(job / 2), true
 }
 
-func (s *Swarm) add(more Sums) {
+func (s *Runner) add(more Sums) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	for name, n := range more {
@@ -98,7 +98,7 @@ func (s *Swarm) add(more Sums) {
 	}
 }
 
-func (s *Swarm) fail(f *Failure) {
+func (s *Runner) fail(f *Failure) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if s.failed == nil {

@@ -21,5 +21,5 @@ func drillManualRound(w *testEnv) {
 	}
 	address := func(id paxos.NodeID) string { return strings.TrimPrefix(nodeURL(id), "http://") }
 	kubectl := fmt.Sprintf("kubectl --kubeconfig %q --context %s", kubeconfig, kubectx)
-	harness.ByHand{Root: root, Nodes: nodes, Address: address, Kubectl: kubectl}.Play(w.t)
+	harness.CourseLessons{Root: root, Nodes: nodes, Address: address, Kubectl: kubectl}.Run(w.t)
 }

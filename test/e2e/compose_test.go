@@ -40,7 +40,7 @@ func TestCompose(t *testing.T) {
 	nodes.expect("GET 6001/ui/", "", "200 …<html…")
 	nodes.useFrontEnds()
 	nodes.useTemporaryFiles()
-	harness.ByHand{Root: root}.Play(t)
+	harness.CourseLessons{Root: root}.Run(t)
 	for _, s := range scene.All {
 		if s.Interactive {
 			nodes.playManualProposerScene()

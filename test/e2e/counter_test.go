@@ -24,7 +24,7 @@ type counter struct {
 	wg     sync.WaitGroup
 
 	mu      sync.Mutex
-	sums    []history.Sum
+	sums    []history.Increment
 	unknown int
 }
 
@@ -60,7 +60,7 @@ func (c *counter) incrementOnce() {
 		if err != nil {
 			c.w.t.Errorf("an increment: %v", err)
 		}
-		c.sums = append(c.sums, history.Sum{Begun: begun, End: time.Now(), Value: n})
+		c.sums = append(c.sums, history.Increment{Begun: begun, End: time.Now(), Value: n})
 	case errors.Is(err, client.ErrUnknown):
 		c.unknown++
 	case !errors.Is(err, client.ErrUnavailable):
@@ -79,7 +79,7 @@ func (c *counter) stopAndCheck() {
 	c.w.must(err)
 	last, err := got.Int()
 	c.w.must(err)
-	for _, problem := range history.JudgeSums(c.sums, c.unknown, last) {
+	for _, problem := range history.JudgeIncrements(c.sums, c.unknown, last) {
 		c.w.t.Error(problem)
 	}
 	c.w.t.Logf("the counter is %d after %d acknowledged and %d unknown increments", last, len(c.sums), c.unknown)

@@ -33,7 +33,7 @@ var etcdAlerts = [][2]string{
 func startAlertMonitor(t *testing.T, cluster *local.Cluster) func() string {
 	dir, address := t.TempDir(), ports.Free(t)
 	var targets []string
-	for _, n := range cluster.Of(paxos.ClientRole) {
+	for _, n := range cluster.NodesWithRole(paxos.ClientRole) {
 		targets = append(targets, fmt.Sprintf("%q", n.Etcd))
 	}
 	writeFile(t, dir, "prometheus.yml", "scrape_configs: [{job_name: etcd, scrape_interval: 1s, "+
@@ -70,7 +70,7 @@ func TestAlertsOfEtcd(t *testing.T) {
 		})
 	}
 	waitForStable("up 3")
-	c, ctx, value := connectEtcd(t, cluster.Of(paxos.ClientRole)[0].Etcd), timeoutContext(t),
+	c, ctx, value := connectEtcd(t, cluster.NodesWithRole(paxos.ClientRole)[0].Etcd), timeoutContext(t),
 		strings.Repeat("v", 100_000)
 	for range 300 { // Old revisions alone must not fire the "full" alert.
 		_, err := c.Put(ctx, "same", value)
@@ -98,7 +98,7 @@ func TestAlertsOfEtcd(t *testing.T) {
 	_, err := c.Delete(ctx, "k", clientv3.WithPrefix())
 	testutil.Must(t, err)
 	waitForStable("up 3")
-	page := fetch("http://" + cluster.Of(paxos.ClientRole)[0].Etcd + "/metrics")
+	page := fetch("http://" + cluster.NodesWithRole(paxos.ClientRole)[0].Etcd + "/metrics")
 	for _, name := range []string{"etcd_disk_wal_fsync_duration_seconds_count ", "etcd_server_proposals_pending ",
 		"process_resident_memory_bytes "} {
 		if !strings.Contains(page, "\n"+name) {

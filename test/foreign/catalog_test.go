@@ -117,7 +117,7 @@ func startBackend(t *testing.T, a consulAgent) *backend {
 func waitForChecker(t *testing.T, cluster *local.Cluster) (id paxos.NodeID) {
 	t.Helper()
 	var addresses []string
-	for _, n := range cluster.Of(paxos.ClientRole) {
+	for _, n := range cluster.NodesWithRole(paxos.ClientRole) {
 		addresses = append(addresses, n.Address)
 	}
 	c, err := client.New(addresses)

@@ -34,7 +34,7 @@ func startCluster(t testing.TB, o local.Options) *local.Cluster {
 	c := harness.New(t, o)
 	c.BootReady(waitTimeout)
 	c.WaitVersion(timeoutContext(t))
-	for _, n := range c.Of(paxos.ClientRole) {
+	for _, n := range c.NodesWithRole(paxos.ClientRole) {
 		requireListeners(t, c.Cluster, n.ID, n.Etcd, n.Consul)
 	}
 	return c.Cluster

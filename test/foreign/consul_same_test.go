@@ -61,7 +61,7 @@ func startConsul(t testing.TB, count int) (servers []catalogServer) {
 // waits until the server has a higher one.) normalise removes the intended differences, which docs/guides/services.md
 // lists too.
 func TestSameCatalogAsConsul(t *testing.T) {
-	node := startCluster(t, local.Options{PortOffset: ports.Offset(t)}).Of(paxos.ClientRole)[0]
+	node := startCluster(t, local.Options{PortOffset: ports.Offset(t)}).NodesWithRole(paxos.ClientRole)[0]
 	ours, theirs := catalogServer{consulAgent: consulAgent(node.Consul), dns: node.DNS}, startConsul(t, 1)[0]
 	rng, steps := rand.New(rand.NewPCG(testutil.Seed(t), 0)), 2000
 	if testing.Short() {

@@ -36,7 +36,7 @@ type serverGroup []catalogServer
 func BenchmarkDiscovery(b *testing.B) {
 	cluster := startCluster(b, local.Options{PortOffset: ports.Offset(b), Machines: 3})
 	var ours serverGroup
-	for _, n := range cluster.Of(paxos.ClientRole) {
+	for _, n := range cluster.NodesWithRole(paxos.ClientRole) {
 		ours = append(ours, catalogServer{consulAgent(n.Consul), n.DNS, cluster.State(n.ID).PID})
 	}
 	theirs := serverGroup(startConsul(b, 3))

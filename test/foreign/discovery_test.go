@@ -24,7 +24,7 @@ type discoveryClient func() []string
 // and then client1, which runs the health checks, are killed.
 func TestDiscovery(t *testing.T) {
 	cluster := startCluster(t, local.Options{PortOffset: ports.Offset(t)})
-	clients := cluster.Of(paxos.ClientRole)
+	clients := cluster.NodesWithRole(paxos.ClientRole)
 	node, agent := clients[1], consulAgent(clients[1].Consul)
 	testutil.Must(t, cluster.Stop(timeoutContext(t), node.ID))
 	first := startBackend(t, consulAgent(clients[0].Consul))

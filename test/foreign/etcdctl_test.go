@@ -120,7 +120,7 @@ func mask(line, output string) string {
 func TestEtcdctl(t *testing.T) {
 	cluster := startCluster(t, local.Options{PortOffset: ports.Offset(t), Clients: 1}) // one member, as etcd has
 	etcdctl := buildProgram(t, "etcdctl")
-	ours := &etcdctlTarget{etcdctl: etcdctl, address: cluster.Of(paxos.ClientRole)[0].Etcd}
+	ours := &etcdctlTarget{etcdctl: etcdctl, address: cluster.NodesWithRole(paxos.ClientRole)[0].Etcd}
 	theirs := &etcdctlTarget{etcdctl: etcdctl, address: startEtcd(t, filepath.Join(harness.Dir(t), "etcd"))}
 	t.Run("outputs", func(t *testing.T) { compareOutputs(t, theirs, ours) })
 	t.Run("refused", func(t *testing.T) { checkRefusedCommands(t, ours) })

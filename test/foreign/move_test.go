@@ -55,7 +55,7 @@ func TestMoveIn(t *testing.T) {
 			stop()
 			cluster := startBlankCluster(t, local.Options{Machines: c.machines})
 			t.Log(mustOutput(t, buildProgram(t, "paxosctl"), "restore", file, "--data", cluster.Dir()))
-			ours := cluster.Of(paxos.ClientRole)[0].Etcd
+			ours := cluster.NodesWithRole(paxos.ClientRole)[0].Etcd
 			if diff := cmp.Diff(want, m.readAll(ours)); diff != "" {
 				t.Error(diff)
 			}
@@ -70,7 +70,7 @@ func startBlankCluster(t *testing.T, o local.Options) *local.Cluster {
 	o.PortOffset = ports.Offset(t)
 	c := harness.New(t, o)
 	testutil.Must(t, c.Start(), c.WaitAnswering(timeoutContext(t), nil))
-	for _, n := range c.Of(paxos.ClientRole) {
+	for _, n := range c.NodesWithRole(paxos.ClientRole) {
 		requireListeners(t, c.Cluster, n.ID, n.Etcd, n.Consul)
 	}
 	return c.Cluster
@@ -293,7 +293,7 @@ func TestMoveInListsWhatDoesNotFit(t *testing.T) {
 			}
 		}
 	}
-	for _, n := range cluster.Of(paxos.LearnerRole) {
+	for _, n := range cluster.NodesWithRole(paxos.LearnerRole) {
 		if h, err := cluster.Health(m.ctx, n.ID); err != nil || h.Disk.Cluster != nil {
 			t.Errorf("%s is not blank: %+v, %v", n.ID, h, err)
 		}

@@ -91,7 +91,7 @@ func TestNomadRunsAServiceThroughAFailover(t *testing.T) {
 		return
 	}
 	cluster, dir := startCluster(t, local.Options{}), t.TempDir()
-	address := cluster.Of(paxos.ClientRole)[0].Consul
+	address := cluster.NodesWithRole(paxos.ClientRole)[0].Consul
 	writeFile(t, dir, "nomad.hcl", nomadSettings, dir, address)
 	agent := startDaemon(t, installedCommand(context.Background(), t, dir, "nomad", "agent", "-config=nomad.hcl"))
 	agent.waitFor(t, "node registration complete")

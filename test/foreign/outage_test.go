@@ -37,7 +37,7 @@ func TestOutage(t *testing.T) {
 
 // runOutage registers instances, and checks that DNS lists all of them before, during and after an outage.
 func runOutage(t *testing.T, cluster *local.Cluster, outage, ttl, longestPeriod time.Duration) {
-	node := cluster.Of(paxos.ClientRole)[0]
+	node := cluster.NodesWithRole(paxos.ClientRole)[0]
 	a, want := consulAgent(node.Consul), []string{startBackend(t, consulAgent(node.Consul)).port}
 	ctx, stop := context.WithCancel(t.Context())
 	var reporters sync.WaitGroup
@@ -71,7 +71,7 @@ func runOutage(t *testing.T, cluster *local.Cluster, outage, ttl, longestPeriod 
 	requireDNSFor("before the outage", ttl)
 	before, _, err := a.request(ctx, "GET health/service/web", "")
 	testutil.Must(t, err)
-	acceptors := cluster.Of(paxos.AcceptorRole)
+	acceptors := cluster.NodesWithRole(paxos.AcceptorRole)
 	testutil.Must(t, cluster.Kill(acceptors[1].ID, acceptors[2].ID))
 	requireDNSFor("in the outage", outage)
 	if _, err := a.do(ctx, "GET health/service/web", ""); err == nil {

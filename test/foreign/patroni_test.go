@@ -23,7 +23,7 @@ import (
 // testPatroni runs two PostgreSQL servers on a store with users. The primary must keep its role through a failover of
 // the store, and the replica must take over when the primary stops.
 func testPatroni(t *testing.T, cluster *local.Cluster) {
-	clients := cluster.Of(paxos.ClientRole)
+	clients := cluster.NodesWithRole(paxos.ClientRole)
 	for _, command := range []string{"user add root:root-password", "role add root", "user grant-role root root",
 		"user add patroni:patroni-password", "role add patroni", "user grant-role patroni patroni",
 		"role grant-permission patroni --prefix readwrite /service/", "auth enable"} {

@@ -125,7 +125,7 @@ func writeFile(t testing.TB, dir, name, format string, args ...any) {
 const holdUntilDone = "echo holding; until [ -e done ]; do sleep 0.1; done"
 
 func testConsulTool(t *testing.T, cluster *local.Cluster) {
-	dir, address := t.TempDir(), "-http-addr="+cluster.Of(paxos.ClientRole)[0].Consul
+	dir, address := t.TempDir(), "-http-addr="+cluster.NodesWithRole(paxos.ClientRole)[0].Consul
 	start := func(args ...string) *daemon {
 		return startDaemon(t, installedCommand(context.Background(), t, dir, "consul", args...))
 	}
@@ -170,7 +170,7 @@ resource "terraform_data" "slow" {
   provisioner "local-exec" { command = %q }
 }
 output "result" { value = terraform_data.slow.output }
-`, cluster.Of(paxos.ClientRole)[0].Consul, holdUntilDone)
+`, cluster.NodesWithRole(paxos.ClientRole)[0].Consul, holdUntilDone)
 	mustRun(t, dir, "tofu", "init")
 	apply := startDaemon(t, installedCommand(context.Background(), t, dir, "tofu", "apply", "-auto-approve",
 		"-no-color"))

@@ -83,10 +83,10 @@ func TestRobustness(t *testing.T) {
 				Packs:    packs,
 				Guest: &etcdWorkload{t: t, traffic: s.traffic,
 					log: zaptest.NewLogger(t, zaptest.Level(zap.ErrorLevel))},
-				Tell: t.Logf,
+				Logf: t.Logf,
 			})
-			if err != nil || len(result.Wrong) > 0 {
-				t.Fatalf("chaos.Run: error %v, violations %q", err, result.Wrong)
+			if err != nil || len(result.Failures) > 0 {
+				t.Fatalf("chaos.Run: error %v, violations %q", err, result.Failures)
 			}
 			t.Logf("%d faults", result.Sums["faults"])
 		})

@@ -46,7 +46,7 @@ func TestMoveInAndBack(t *testing.T) {
 
 	mustOutput(t, buildProgram(t, "paxosctl"), "restore", saveSnapshot(t, clientConfig(address, "root")),
 		"--data", cluster.Dir())
-	address = cluster.Of(paxos.ClientRole)[0].Etcd
+	address = cluster.NodesWithRole(paxos.ClientRole)[0].Etcd
 	compare("on our cluster")
 
 	address = moved.restoreToEtcd(address, 1000*int64(seed%2))
@@ -87,7 +87,7 @@ func TestMoveInAfterMigrateAndStraightBack(t *testing.T) {
 	}
 	mustOutput(t, buildProgram(t, "paxosctl"), "restore", saveSnapshot(t, clientConfig(address, "root")),
 		"--data", cluster.Dir())
-	if diff := cmp.Diff(want, m.readAll(m.restoreToEtcd(cluster.Of(paxos.ClientRole)[0].Etcd, 1000))); diff != "" {
+	if diff := cmp.Diff(want, m.readAll(m.restoreToEtcd(cluster.NodesWithRole(paxos.ClientRole)[0].Etcd, 1000))); diff != "" {
 		t.Error(diff)
 	}
 }

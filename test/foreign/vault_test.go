@@ -17,7 +17,7 @@ import (
 // testVaultOnEtcd starts Vault while client1 is down. Vault takes its endpoints from the member list, so it survives
 // the later loss of client2 only if client1 stayed in that list.
 func testVaultOnEtcd(t *testing.T, cluster *local.Cluster) {
-	clients := cluster.Of(paxos.ClientRole)
+	clients := cluster.NodesWithRole(paxos.ClientRole)
 	c := connectEtcd(t, clients[1].Etcd)
 	eventually(t, "both members are listed", func() bool {
 		list, err := c.MemberList(timeoutContext(t))
@@ -35,7 +35,7 @@ func testVaultOnEtcd(t *testing.T, cluster *local.Cluster) {
 }
 
 func testVaultOnConsul(t *testing.T, cluster *local.Cluster) {
-	storage := fmt.Sprintf(`storage "consul" { address = %q }`, cluster.Of(paxos.ClientRole)[0].Consul)
+	storage := fmt.Sprintf(`storage "consul" { address = %q }`, cluster.NodesWithRole(paxos.ClientRole)[0].Consul)
 	vaultThroughFailover(t, storage, func() { failOver(t, cluster) })
 }
 

@@ -29,7 +29,7 @@ func TestByHandGuideWorksAfterHistoryAndChangedMembers(t *testing.T) {
 		for _, line := range lines {
 			c.mustCtl(line)
 		}
-		manual := c.NewStudent()
+		manual := c.NewManualProposer()
 		leader := c.leader()
 		c.must(c.Kill(leader))
 		manual.Write()
@@ -39,7 +39,7 @@ func TestByHandGuideWorksAfterHistoryAndChangedMembers(t *testing.T) {
 			nodes[role] = c.IDs(role)
 		}
 		addressOf := func(id paxos.NodeID) string { return c.At(id, "") }
-		harness.ByHand{Root: "../..", Nodes: nodes, Address: addressOf}.Play(t)
+		harness.CourseLessons{Root: "../..", Nodes: nodes, Address: addressOf}.Run(t)
 		manual.CheckAll(c.audit)
 		var got []string
 		all, _ := c.Values(nodes[paxos.LearnerRole][0])

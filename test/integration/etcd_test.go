@@ -21,7 +21,7 @@ func (c *cluster) gatewayPost(n int, path string, request map[string]any) *http.
 	body, err := json.Marshal(request)
 	c.must(err)
 	r, err := http.NewRequestWithContext(c.t.Context(), http.MethodPost,
-		"https://"+c.Of(paxos.ClientRole)[n].Etcd+"/v3/"+path, bytes.NewReader(body))
+		"https://"+c.NodesWithRole(paxos.ClientRole)[n].Etcd+"/v3/"+path, bytes.NewReader(body))
 	c.must(err)
 	r.Header.Set("Authorization", c.Authorization)
 	if request["needs_leader"] != nil { // the tests' own field, which the gateway ignores
@@ -49,7 +49,7 @@ func TestEtcdAPISurvivesLostLearnersAndReportsALostQuorum(t *testing.T) {
 	c, key := startSecure(t, "k"), []byte("k\xff")
 	c.Within(5*time.Second, "client1 lists client2", func() bool {
 		return c.gatewayResponseHas(0, "cluster/member/list", map[string]any{},
-			"https://"+c.Of(paxos.ClientRole)[1].Etcd)
+			"https://"+c.NodesWithRole(paxos.ClientRole)[1].Etcd)
 	})
 	if !c.gatewayResponseHas(0, "kv/range", map[string]any{"key": []byte("other")}, "etcdserver: permission denied") {
 		t.Error("the user can read a key outside their prefix")

@@ -64,7 +64,7 @@ func (c *cluster) learnersStoppedWith(learners []paxos.NodeID, text string) bool
 // state must restore into a new cluster. The helper manual acts as a proposer named "me", and has written a key.
 func TestLearnerKeepsItsStateAfterABrokenInvariant(t *testing.T) {
 	onNodesAndMachines(t, func(t *testing.T, c *cluster) {
-		manual, learners := c.NewStudent(), c.IDs(paxos.LearnerRole)
+		manual, learners := c.NewManualProposer(), c.IDs(paxos.LearnerRole)
 		manual.CheckAll(c.audit)
 		c.Await(harness.Patience, "the learners see a second value in slot 1", func() bool {
 			if promise, _ := manual.Survey(); promise.Proposer != "me" { // "me" is not the highest ballot

@@ -19,8 +19,8 @@ import (
 func TestPipelinedRequestsOverTLS(t *testing.T) {
 	t.Parallel()
 	c := startClusterAsGiven(t, local.Options{TLS: true, Args: []string{"--request-timeout", "30s"}})
-	c.must(c.WaitUse(harness.Context(t), nil))
-	service := c.Of(paxos.ClientRole)[0]
+	c.must(c.WaitServing(harness.Context(t), nil))
+	service := c.NodesWithRole(paxos.ClientRole)[0]
 	conn, err := dialTLS(service, c.operatorTLS())
 	c.must(err)
 	defer func() { _ = conn.Close() }()

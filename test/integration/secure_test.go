@@ -159,7 +159,7 @@ func (c *cluster) mustCtl(line string) string {
 // reload rereads the cluster's options, after paxosctl has added or removed nodes.
 func (c *cluster) reload() {
 	c.t.Helper()
-	o, _, err := local.Saved(c.Dir())
+	o, _, err := local.LoadOptions(c.Dir())
 	c.must(err)
 	o.Program = c.Options.Program
 	c.SetOptions(o)

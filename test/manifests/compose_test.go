@@ -76,10 +76,10 @@ func TestComposePublishesEveryPortOfTheTenNodesOnLoopback(t *testing.T) {
 	port := func(address string) string { return strings.TrimPrefix(address, "127.0.0.1:") }
 	publish := func(ports, suffix string) { want = append(want, "127.0.0.1:"+ports+":"+ports+suffix) }
 	for _, role := range paxos.Roles() {
-		nodes := cluster.Of(role)
+		nodes := cluster.NodesWithRole(role)
 		publish(port(nodes[0].Address)+"-"+port(nodes[len(nodes)-1].Address), "")
 	}
-	for _, n := range cluster.Of(paxos.ClientRole) {
+	for _, n := range cluster.NodesWithRole(paxos.ClientRole) {
 		publish(port(n.Etcd), "")
 		publish(port(n.Consul), "")
 		publish(port(n.DNS), "")

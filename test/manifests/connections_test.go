@@ -36,10 +36,10 @@ var nodeConnections = []allowedConnection{
 	{"proposer", "learner", false, "proposer.Proposer.Flush proposer.Proposer.refuse"},
 	{"acceptor", "acceptor", true, "acceptor.Acceptor.sendInitRequests acceptor.formation.standingRequest " +
 		"acceptor.Acceptor.initialise acceptor.Acceptor.surveyOthers"},
-	{"acceptor", "learner", true, "acceptor.Acceptor.Flush internal/node/assembly.instance.greetIfDuplicate"},
+	{"acceptor", "learner", true, "acceptor.Acceptor.Flush internal/node/assembly.instance.dialAllIfDuplicate"},
 	{"acceptor", "proposer", true, "acceptor.Acceptor.handleSurvey acceptor.Acceptor.handlePrepare " +
 		"acceptor.Acceptor.handleAccept acceptor.Acceptor.handleHeartbeat acceptor.Acceptor.nack " +
-		"internal/node/assembly.instance.greetIfDuplicate"},
+		"internal/node/assembly.instance.dialAllIfDuplicate"},
 	{"acceptor", "client", false, "acceptor.Acceptor.handleSurvey"},
 	{"learner", "acceptor", true, "learner.Learner.Tick learner.Learner.requestPage learner.Learner.sendQuery " +
 		"learner.Learner.report learner.Learner.Survey learner.Learner.announce"},

@@ -107,7 +107,7 @@ func exerciseCluster(ctx context.Context, t *testing.T, c *local.Cluster) {
 	leader, err := c.WaitReady(ctx, nil)
 	check(err)
 	var addresses []string
-	for _, n := range c.Of(paxos.ClientRole) {
+	for _, n := range c.NodesWithRole(paxos.ClientRole) {
 		addresses = append(addresses, n.Address)
 	}
 	writeAndRead := func(value string) {
@@ -129,7 +129,7 @@ func exerciseCluster(ctx context.Context, t *testing.T, c *local.Cluster) {
 	writeAndRead("handed over")
 	// A running learner connects as soon as it can, and votes return over its stream. So other nodes connect first only
 	// to a learner that is down.
-	check(c.Kill(c.Of(paxos.LearnerRole)[0].ID))
+	check(c.Kill(c.NodesWithRole(paxos.LearnerRole)[0].ID))
 	user, err := client.New(addresses)
 	check(err)
 	_, err = user.Send(ctx, "without a learner")

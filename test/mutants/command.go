@@ -210,7 +210,7 @@ func printRow(stdout, stderr io.Writer, name string, v Verdict, err error) {
 		fmt.Fprintf(stderr, "%s: %v\n", name, err)
 	case v.Caught():
 		fmt.Fprintf(stdout, "%-30s %-20s %6d %8.1f  %s\n", name, v.Checker, v.Seed, v.Took.Seconds(), firstLine(v.Text))
-	case v.Late:
+	case v.TimedOut:
 		fmt.Fprintf(stdout, "%-30s %-20s %6s %8.1f  %s\n", name, "SURVIVED", "", v.Took.Seconds(),
 			describeVerdict(v, nil))
 	default:
@@ -256,7 +256,7 @@ func describeVerdict(v Verdict, err error) string {
 	switch {
 	case err != nil:
 		return "not judged"
-	case v.Late:
+	case v.TimedOut:
 		return fmt.Sprintf("too late: found by %s at seed %d only after %.1f s", v.Checker, v.Seed, v.Took.Seconds())
 	case !v.Caught():
 		return fmt.Sprintf("survived %d seeds", v.Seeds)

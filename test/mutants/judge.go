@@ -24,17 +24,17 @@ type Swarm struct {
 
 // Verdict is what a swarm found in a program.
 type Verdict struct {
-	Checker string // the simulator's check that failed; "" if none did
-	Text    string
-	Seed    uint64
-	Seeds   int64 // how many ran
-	Events  int64
-	Took    time.Duration
-	Late    bool // the failure was found only after Swarm.For had passed
+	Checker  string // the simulator's check that failed; "" if none did
+	Text     string
+	Seed     uint64
+	Seeds    int64 // how many ran
+	Events   int64
+	Took     time.Duration
+	TimedOut bool // the failure was found only after Swarm.For had passed
 }
 
 // Caught reports whether the swarm found a failure within its limits.
-func (v Verdict) Caught() bool { return v.Checker != "" && !v.Late }
+func (v Verdict) Caught() bool { return v.Checker != "" && !v.TimedOut }
 
 // outputLine is a line of the simulator's output: a failure, or the summary.
 type outputLine struct {
@@ -73,7 +73,7 @@ func (s Swarm) Judge(ctx context.Context, program string) (Verdict, error) {
 			took.Round(time.Second), s.For)
 	}
 	v, parseErr := parseVerdict(out.Bytes(), errs.String(), err)
-	v.Took, v.Late = took, v.Checker != "" && took > s.For
+	v.Took, v.TimedOut = took, v.Checker != "" && took > s.For
 	return v, parseErr
 }
 

@@ -23,7 +23,7 @@ func TestRecordedSeedsAreThoseOfCaughtMutants(t *testing.T) {
 	lastRun.Sums = map[string]int64{"mutants judged": 4}
 	lastRun.Notes = map[string]string{
 		"caught":       describeVerdict(Verdict{Checker: "stale-read", Seed: 17}, nil),
-		"too slow":     describeVerdict(Verdict{Checker: "stale-read", Seed: 18, Late: true}, nil),
+		"too slow":     describeVerdict(Verdict{Checker: "stale-read", Seed: 18, TimedOut: true}, nil),
 		"by a Go test": describeVerdict(Verdict{Checker: "go test"}, nil),
 		"survivor":     describeVerdict(Verdict{Seeds: 19}, nil),
 	}

@@ -57,7 +57,7 @@ func TestArchiveFollowsAnUpgrade(t *testing.T) {
 		}
 	}
 	m.Await(stepTimeout, "the version is raised", func() bool {
-		v, err := m.Store().RaiseVersion(t.Context(), m.Of(paxos.LearnerRole)[0].Address)
+		v, err := m.Store().RaiseVersion(t.Context(), m.NodesWithRole(paxos.LearnerRole)[0].Address)
 		return err == nil && v.Version == paxos.Reads // the newest version
 	})
 	load.End()
@@ -128,7 +128,7 @@ func compareRevisions(t *testing.T, dir string, cluster *kv.View) {
 		log := archive.Reader{Place: backupPlace(t, dir)}.Log(t.Context(), span)
 		entries, err := log.Source(dir, span.Last)
 		testutil.Must(t, err)
-		start := salvage.OfBase("the base", span.Bases[0].Cluster, &salvage.Base{State: base})
+		start := salvage.SourceFromBase("the base", span.Bases[0].Cluster, &salvage.Base{State: base})
 		sources := []*salvage.Source{start, entries}
 		plan, err := salvage.Choose(t.Context(), sources, salvage.Options{})
 		testutil.Must(t, err)

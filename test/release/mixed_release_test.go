@@ -23,7 +23,7 @@ func TestNodesOfTheLastReleaseWorkBesideTodays(t *testing.T) {
 	t.Parallel()
 	old, today := lastRelease(t), todaysPrograms(t)
 	m := startCluster(t, old, local.Options{})
-	clients := m.Of(paxos.ClientRole)
+	clients := m.NodesWithRole(paxos.ClientRole)
 	for round, pair := range [][2]Programs{{old, today}, {today, old}} {
 		m.stop()
 		m.setPrograms(pair[1], m.processes()...)

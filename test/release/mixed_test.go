@@ -101,7 +101,7 @@ func (m *mixedCluster) processes() (list []paxos.NodeID) {
 
 // services returns the addresses of the client services.
 func (m *mixedCluster) services() (addresses []string) {
-	for _, n := range m.Of(paxos.ClientRole) {
+	for _, n := range m.NodesWithRole(paxos.ClientRole) {
 		addresses = append(addresses, n.Address)
 	}
 	return addresses
@@ -165,7 +165,7 @@ func (m *mixedCluster) awaitEqualSnapshots() {
 	store := m.Store()
 	m.Await(testutil.Patience, "the learners' states are equal", func() bool {
 		sums := map[string]bool{}
-		for _, n := range m.Of(paxos.LearnerRole) {
+		for _, n := range m.NodesWithRole(paxos.LearnerRole) {
 			s, err := store.Snapshot(m.t.Context(), n.Address)
 			testutil.Must(m.t, err)
 			sum := sha256.New()
@@ -204,7 +204,7 @@ func (m *mixedCluster) whyNotReady(id paxos.NodeID) string {
 func (m *mixedCluster) whyNotStoppable(id paxos.NodeID) string {
 	switch n, _ := m.Node(id); n.Role {
 	case paxos.AcceptorRole:
-		for _, p := range m.Of(paxos.ProposerRole) {
+		for _, p := range m.NodesWithRole(paxos.ProposerRole) {
 			var l client.Leader
 			if m.Get(p.ID, "/leader", &l) && l.Leading {
 				for _, seen := range l.Acceptors {

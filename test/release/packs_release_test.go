@@ -117,7 +117,7 @@ func TestUpgradeToPacksLosesNothing(t *testing.T) {
 		restart("the upgrade of "+string(id), id)
 	}
 	m.Await(stepTimeout, "the version is raised", func() bool {
-		v, err := store.RaiseVersion(t.Context(), m.Of(paxos.LearnerRole)[0].Address)
+		v, err := store.RaiseVersion(t.Context(), m.NodesWithRole(paxos.LearnerRole)[0].Address)
 		return err == nil && v.Version == paxos.Reads // the newest version
 	})
 	restart("the raise", processes...)

@@ -53,7 +53,7 @@ func TestTheLastReleaseLeavesARaisedClusterAlone(t *testing.T) {
 	t.Parallel()
 	old, next := lastRelease(t), nextRelease(t)
 	m := startCluster(t, old, local.Options{Args: []string{"--snapshot-slots=20"}})
-	store, learner := m.Store(), m.Of(paxos.LearnerRole)[0].Address
+	store, learner := m.Store(), m.NodesWithRole(paxos.LearnerRole)[0].Address
 	put := func(value string) {
 		t.Helper()
 		for range 50 {

@@ -64,7 +64,7 @@ func TestHostileValues(t *testing.T) {
 // readSlot returns the values of one slot, read at client1.
 func readSlot(t *testing.T, c *local.Cluster, slot string) (page client.Page) {
 	t.Helper()
-	response, err := http.Get("http://" + c.Of(paxos.ClientRole)[0].Address + "/read?limit=10000&slot=" + slot)
+	response, err := http.Get("http://" + c.NodesWithRole(paxos.ClientRole)[0].Address + "/read?limit=10000&slot=" + slot)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -149,7 +149,7 @@ func TestClientCommands(t *testing.T) {
 	s.run(t, "burn", "k3").want(t, 0, "ruled out")
 	s.run(t, "--key", "k3", "send", "x").want(t, 4, "burnt")
 	s.run(t, "--timeout", "0.1", "read", "--slot", "999999").want(t, 5, "Unavailable")
-	for _, n := range c.Of(paxos.ProposerRole) {
+	for _, n := range c.NodesWithRole(paxos.ProposerRole) {
 		if n.ID != leader {
 			s.run(t, "--proposer", string(n.ID), "propose", "x").want(t, 5, "does not lead")
 		}
@@ -180,7 +180,7 @@ func TestPages(t *testing.T) {
 // sendValues sends n values, and waits until they can be read.
 func sendValues(t *testing.T, c *local.Cluster, s script, name string, n int) {
 	t.Helper()
-	url := "http://" + c.Of(paxos.ClientRole)[0].Address + "/send"
+	url := "http://" + c.NodesWithRole(paxos.ClientRole)[0].Address + "/send"
 	for i := range n {
 		response, err := http.Post(url+"?wait=none", "", strings.NewReader(fmt.Sprintf(`{"value":"%s %d"}`, name, i)))
 		if err != nil {

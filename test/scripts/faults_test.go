@@ -53,7 +53,7 @@ func TestMonitorRoles(t *testing.T) {
 	t.Parallel()
 	c := newPrivateCluster(t)
 	// Each value takes a slot of its own, so that the nodes record thousands of events.
-	store, err := client.New([]string{c.Of(paxos.ClientRole)[0].Address})
+	store, err := client.New([]string{c.NodesWithRole(paxos.ClientRole)[0].Address})
 	testutil.Must(t, err)
 	defer store.Close()
 	for range 300 {

@@ -20,7 +20,7 @@ func TestScriptsChooseKubernetesOrAddresses(t *testing.T) {
 	c := sharedCluster(t)
 	k := newFakeKubernetes(t, c)
 	usesKubernetes, usesAddresses := "Kubernetes: context kind-paxos", "client2"
-	data, endpoints := "PAXOS_DATA="+c.Dir(), "PAXOS_ENDPOINTS="+c.Of(paxos.ClientRole)[0].Address
+	data, endpoints := "PAXOS_DATA="+c.Dir(), "PAXOS_ENDPOINTS="+c.NodesWithRole(paxos.ClientRole)[0].Address
 	for _, c := range []struct {
 		env  []string
 		args []string

@@ -146,7 +146,7 @@ func skipWithoutBash(t *testing.T) {
 // clusterEnv returns the environment that points the scripts to a cluster.
 func clusterEnv(c *local.Cluster) []string {
 	var list []string
-	for _, n := range c.Of(paxos.ClientRole) {
+	for _, n := range c.NodesWithRole(paxos.ClientRole) {
 		list = append(list, string(n.ID)+"="+n.Address)
 	}
 	return []string{"PAXOS_CLIENT_ADDRESSES=" + strings.Join(list, " ")}

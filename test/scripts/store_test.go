@@ -15,7 +15,7 @@ import (
 func TestHostileKeys(t *testing.T) {
 	t.Parallel()
 	c := sharedCluster(t)
-	store, err := client.New([]string{c.Of(paxos.ClientRole)[0].Address})
+	store, err := client.New([]string{c.NodesWithRole(paxos.ClientRole)[0].Address})
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -35,7 +35,7 @@ func (v *invariantChecker) takeViolations() (list []string) {
 // checkSent checks the messages that a node sends in one turn. A command that is reported as "not applied" must never
 // be proposed.
 func (v *invariantChecker) checkSent(a *node, sent []paxos.Envelope) {
-	v.judge.Said(a.id, a.process, sent)
+	v.judge.Sent(a.id, a.process, sent)
 	mark := func(set map[paxos.CommandName]bool, name paxos.CommandName) {
 		if set[name] = true; v.proposed[name] && v.reportedNotApplied[name] {
 			v.addViolation("command %d is proposed, and its user is told that it was not applied", name.Sequence)

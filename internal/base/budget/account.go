@@ -10,8 +10,8 @@ import (
 	"time"
 )
 
-// Terms are the sizes of an account. Most accounts count bytes.
-type Terms struct {
+// Sizes are the sizes of an account. Most accounts count bytes.
+type Sizes struct {
 	Size int64
 	// An account has a main part and a spare part. Spare is the size of the spare part, which only urgent holds, and
 	// holds of at most Small, may use. Its last eighth is for urgent holds only. If Spare is not 0, a caller that holds
@@ -26,7 +26,7 @@ type Terms struct {
 // (weighted fair queueing). So a small request passes the large ones of other callers, and a large one does not starve.
 type Account struct {
 	mu          sync.Mutex
-	sizes       Terms
+	sizes       Sizes
 	main, spare int64 // the amounts held in the main and the spare part
 	callers     map[string]usage
 	lastGreedy  string // the last caller that reached half of the account
@@ -58,7 +58,7 @@ type waiter struct {
 }
 
 // NewAccount returns an empty account.
-func NewAccount(t Terms) *Account {
+func NewAccount(t Sizes) *Account {
 	return &Account{sizes: t, callers: map[string]usage{}, linkedHolds: map[*Hold]struct{}{}}
 }
 
@@ -230,12 +230,12 @@ type Status struct {
 	Size, Held int64
 	Wanted     int64 // the total that waiters ask for
 	Waiters    int
-	Refused    uint64   // waits that have failed so far
-	Heaviest   []Weight // at most MaxHeaviest, the heaviest first
+	Refused    uint64        // waits that have failed so far
+	Heaviest   []CallerUsage // at most MaxHeaviest, the heaviest first
 }
 
-// Weight is what one caller holds and waits for. Several connections of one host count as that host.
-type Weight struct {
+// CallerUsage is what one caller holds and waits for. Several connections of one host count as that host.
+type CallerUsage struct {
 	Caller string
 	Amount int64
 }
@@ -250,14 +250,14 @@ func (a *Account) Status() Status {
 	}
 	a.mu.Lock()
 	s := Status{Size: a.sizes.Size, Held: a.main + a.spare, Waiters: len(a.queue), Refused: a.refused}
-	callers := make([]Weight, 0, len(a.callers))
+	callers := make([]CallerUsage, 0, len(a.callers))
 	for caller, u := range a.callers {
-		callers, s.Wanted = append(callers, Weight{caller, u.held + u.wanted}), s.Wanted+u.wanted
+		callers, s.Wanted = append(callers, CallerUsage{caller, u.held + u.wanted}), s.Wanted+u.wanted
 	}
 	a.mu.Unlock()
 	for _, w := range sumByHost(callers) {
 		s.Heaviest = append(s.Heaviest, w)
-		slices.SortFunc(s.Heaviest, func(x, y Weight) int {
+		slices.SortFunc(s.Heaviest, func(x, y CallerUsage) int {
 			return cmp.Or(cmp.Compare(y.Amount, x.Amount), cmp.Compare(x.Caller, y.Caller))
 		})
 		s.Heaviest = s.Heaviest[:min(len(s.Heaviest), MaxHeaviest)]
@@ -266,8 +266,8 @@ func (a *Account) Status() Status {
 }
 
 // sumByHost adds up the connections of each host. Users, and the only connection of a host, keep their names.
-func sumByHost(callers []Weight) map[string]Weight {
-	sums := map[string]Weight{}
+func sumByHost(callers []CallerUsage) map[string]CallerUsage {
+	sums := map[string]CallerUsage{}
 	for _, w := range callers {
 		host := w.Caller
 		if address, err := netip.ParseAddrPort(w.Caller); err == nil {
@@ -276,7 +276,7 @@ func sumByHost(callers []Weight) map[string]Weight {
 				w.Caller = host
 			}
 		}
-		sums[host] = Weight{w.Caller, sums[host].Amount + w.Amount}
+		sums[host] = CallerUsage{w.Caller, sums[host].Amount + w.Amount}
 	}
 	return sums
 }

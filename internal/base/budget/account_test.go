@@ -41,7 +41,7 @@ func TestWaitersAreServedByCallerAndBytes(t *testing.T) {
 		"a60 b60 !99":             "!ab",
 	} {
 		synctest.Test(t, func(t *testing.T) {
-			a, order := NewAccount(Terms{Size: 100}), ""
+			a, order := NewAccount(Sizes{Size: 100}), ""
 			first := mustReserve(t, a, "first", 100)
 			for request := range strings.FieldsSeq(requests) {
 				go func() {
@@ -64,7 +64,7 @@ func TestWaitersAreServedByCallerAndBytes(t *testing.T) {
 }
 
 func TestSmallAndUrgentHoldsPassAFullAccount(t *testing.T) {
-	a := NewAccount(Terms{Size: 100, Spare: 20, Small: 5})
+	a := NewAccount(Sizes{Size: 100, Spare: 20, Small: 5})
 	mustReserve(t, a, "large", 80)
 	mustReserve(t, a, "small", 5)
 	if (&Hold{Account: a}).Try(6) || !(&Hold{Account: a, Urgent: true}).Try(15) || (&Hold{Account: a}).Try(1) {
@@ -74,7 +74,7 @@ func TestSmallAndUrgentHoldsPassAFullAccount(t *testing.T) {
 
 func TestGreedyCallerLeavesRoomAndAppearsInStatus(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		a := NewAccount(Terms{Size: 100, Spare: 10})
+		a := NewAccount(Sizes{Size: 100, Spare: 10})
 		for range 20 {
 			go (&Hold{Account: a, Caller: "greedy"}).Reserve(t.Context(), 10, Forever)
 		}
@@ -83,7 +83,7 @@ func TestGreedyCallerLeavesRoomAndAppearsInStatus(t *testing.T) {
 		mustReserve(t, a, "b", 1)
 		mustReserve(t, a, "c", 2)
 		s := a.Status()
-		if s.Waiters != 15 || !slices.Equal(s.Heaviest, []Weight{{"greedy", 200}, {"a", 30}, {"c", 2}}) {
+		if s.Waiters != 15 || !slices.Equal(s.Heaviest, []CallerUsage{{"greedy", 200}, {"a", 30}, {"c", 2}}) {
 			t.Errorf("status = %+v, want 15 waiters, and the greedy caller listed first", s)
 		}
 	})
@@ -91,7 +91,7 @@ func TestGreedyCallerLeavesRoomAndAppearsInStatus(t *testing.T) {
 
 func TestLargeWaiterDoesNotStarve(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		a := NewAccount(Terms{Size: 100})
+		a := NewAccount(Sizes{Size: 100})
 		last := mustReserve(t, a, "small", 10)
 		go (&Hold{Account: a, Caller: "large"}).Reserve(t.Context(), 100, Forever)
 		synctest.Wait()
@@ -108,7 +108,7 @@ func TestLargeWaiterDoesNotStarve(t *testing.T) {
 
 func TestReserveDistinguishesBusyFromTooLarge(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		a, begun := NewAccount(Terms{Size: 100}), time.Now()
+		a, begun := NewAccount(Sizes{Size: 100}), time.Now()
 		first, h := mustReserve(t, a, "first", 1), &Hold{Account: a}
 		large, busy := h.Reserve(t.Context(), 101, time.Hour), h.Reserve(t.Context(), 100, time.Second)
 		if !errors.Is(large, ErrTooLarge) || !errors.Is(busy, ErrBusy) || time.Since(begun) != time.Second {
@@ -121,7 +121,7 @@ func TestReserveDistinguishesBusyFromTooLarge(t *testing.T) {
 
 func TestResizeServesWaiters(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		a := NewAccount(Terms{Size: 100})
+		a := NewAccount(Sizes{Size: 100})
 		first, second := mustReserve(t, a, "first", 100), &Hold{Account: a}
 		time.AfterFunc(time.Second, func() { a.Resize(150) })
 		time.AfterFunc(2*time.Second, func() { a.Resize(10); first.Release(); second.Release() })
@@ -135,7 +135,7 @@ func TestResizeServesWaiters(t *testing.T) {
 
 func TestGrowingHoldersNeitherDeadlockNorOverdraw(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		a, begun := NewAccount(Terms{Size: 100, Spare: 10, Small: 3}), time.Now()
+		a, begun := NewAccount(Sizes{Size: 100, Spare: 10, Small: 3}), time.Now()
 		var callers sync.WaitGroup
 		for i := range 200 {
 			callers.Go(func() {
@@ -159,7 +159,7 @@ func TestGrowingHoldersNeitherDeadlockNorOverdraw(t *testing.T) {
 // transfer that has stalled.
 func TestStalledHolderIsCutOnlyIfAnotherWaits(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		a := NewAccount(Terms{Size: 100})
+		a := NewAccount(Sizes{Size: 100})
 		stalled, slow := &Hold{Account: a}, &Hold{Account: a}
 		for _, h := range []*Hold{stalled, slow} {
 			h.Link = &Link{Cut: h.Release}
@@ -178,7 +178,7 @@ func TestStalledHolderIsCutOnlyIfAnotherWaits(t *testing.T) {
 }
 
 func TestReserveWithoutAWaitAllocatesNothing(t *testing.T) {
-	h := &Hold{Account: NewAccount(Terms{Size: 100}), Caller: "a", Link: &Link{}}
+	h := &Hold{Account: NewAccount(Sizes{Size: 100}), Caller: "a", Link: &Link{}}
 	if n := testing.AllocsPerRun(100, func() { _ = h.Reserve(t.Context(), 1, Forever); h.Release() }); n != 0 {
 		t.Errorf("got %v allocations, want 0", n)
 	}
@@ -196,11 +196,11 @@ func TestSharesLeaveMemoryForTheRuntime(t *testing.T) {
 }
 
 func TestStatusSumsConnectionsByHost(t *testing.T) {
-	a := NewAccount(Terms{Size: 100})
+	a := NewAccount(Sizes{Size: 100})
 	for caller, n := range map[string]int64{"[::1]:1": 3, "[::1]:2": 3, "10.0.0.1:1": 5, "alice": 4} {
 		mustReserve(t, a, caller, n)
 	}
-	if got := a.Status().Heaviest; !slices.Equal(got, []Weight{{"::1", 6}, {"10.0.0.1:1", 5}, {"alice", 4}}) {
+	if got := a.Status().Heaviest; !slices.Equal(got, []CallerUsage{{"::1", 6}, {"10.0.0.1:1", 5}, {"alice", 4}}) {
 		t.Error(got)
 	}
 }

@@ -98,21 +98,21 @@ func New(l Limits, hasState bool) Budget {
 	s, files := sharesFor(l.Memory, hasState), filesFor(l)
 	b := Budget{
 		Shares:         s,
-		Memory:         NewAccount(Terms{Size: s.Callers, Spare: s.Callers / 8, Small: smallBytes}),
-		Open:           NewAccount(Terms{Size: s.Open, Spare: s.Open / 8}),
-		Loan:           NewAccount(Terms{}),
-		Files:          NewAccount(Terms{}),
-		Processors:     NewAccount(Terms{Size: int64(max(1, l.Processors/2))}),
-		Exports:        NewAccount(Terms{Size: 1}),
+		Memory:         NewAccount(Sizes{Size: s.Callers, Spare: s.Callers / 8, Small: smallBytes}),
+		Open:           NewAccount(Sizes{Size: s.Open, Spare: s.Open / 8}),
+		Loan:           NewAccount(Sizes{}),
+		Files:          NewAccount(Sizes{}),
+		Processors:     NewAccount(Sizes{Size: int64(max(1, l.Processors/2))}),
+		Exports:        NewAccount(Sizes{Size: 1}),
 		surplusPerPort: max(min(files/8/maxPorts, s.Open/16/ConnectionBytes), 8),
 		derived:        &derivedLimits{hasState: hasState},
 	}
-	b.Fit(l)
+	b.Resize(l)
 	return b
 }
 
-// Fit resizes the callers' accounts for new limits. The shares Session, Leader and Link keep their initial sizes.
-func (b *Budget) Fit(l Limits) {
+// Resize resizes the callers' accounts for new limits. The shares Session, Leader and Link keep their initial sizes.
+func (b *Budget) Resize(l Limits) {
 	derived := b.derived
 	s, files := sharesFor(l.Memory, derived.hasState), filesFor(l)
 	b.Memory.Resize(s.Callers)

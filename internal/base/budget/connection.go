@@ -23,7 +23,7 @@ type Port struct {
 
 // NewPort returns a port that admits at most limit connections.
 func (b *Budget) NewPort(limit int) *Port {
-	return &Port{*b, NewAccount(Terms{Size: int64(limit)}), NewAccount(Terms{Size: b.surplusPerPort})}
+	return &Port{*b, NewAccount(Sizes{Size: int64(limit)}), NewAccount(Sizes{Size: b.surplusPerPort})}
 }
 
 // Count returns the number of open connections.

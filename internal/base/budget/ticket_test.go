@@ -114,7 +114,7 @@ func TestFitSharesOneTimeoutBetweenMemoryAndProcessors(t *testing.T) {
 
 func TestBudgetFollowsNewLimits(t *testing.T) {
 	b, want := New(Limits{Memory: 256 << 20, Files: 1000}, false), New(Limits{Memory: 1 << 30, Files: 90_000}, false)
-	b.Fit(Limits{Memory: 1 << 30, Files: 90_000})
+	b.Resize(Limits{Memory: 1 << 30, Files: 90_000})
 	if b.Memory.sizes != want.Memory.sizes || b.MaxConnections() != want.MaxConnections() {
 		t.Errorf("got the sizes %+v and %d connections, want %+v and %d",
 			b.Memory.sizes, b.MaxConnections(), want.Memory.sizes,

@@ -25,9 +25,9 @@ const Blanks = " \t\r\n"
 // an object that spans several lines (as editors and jq write it), the Reader matches braces instead, and skips the
 // commas and white space between objects.
 type Reader struct {
-	In   *bufio.Reader
-	Most int    // the size limit of an object, in bytes
-	Noun string // what errors call an object, such as "key"
+	In       *bufio.Reader
+	MaxBytes int    // the size limit of an object, in bytes
+	Noun     string // what errors call an object, such as "key"
 	// Sized means that the text is known to be complete, so its last line needs no line feed.
 	Sized bool
 	// Inside means that the text begins inside an array, and ends where the array ends.
@@ -118,8 +118,8 @@ func (r *Reader) readLine() ([]byte, error) {
 		if err == nil {
 			r.lineFeeds++
 		}
-		if len(buf)+len(part) > r.Most {
-			return nil, codec.Oversize("a line has more than %d bytes", r.Most)
+		if len(buf)+len(part) > r.MaxBytes {
+			return nil, codec.Oversize("a line has more than %d bytes", r.MaxBytes)
 		}
 		if buf == nil && err == nil {
 			return part[:len(part)-1], nil
@@ -168,8 +168,8 @@ func (r *Reader) finishObject() ([]byte, error) {
 			return nil, FormError("the last " + r.Noun + " is incomplete and was not accepted")
 		case err != nil:
 			return nil, err
-		case len(buf) >= r.Most:
-			return nil, codec.Oversize("a %s has more than %d bytes", r.Noun, r.Most)
+		case len(buf) >= r.MaxBytes:
+			return nil, codec.Oversize("a %s has more than %d bytes", r.Noun, r.MaxBytes)
 		case escaped:
 			escaped = false
 		case inString:
@@ -191,7 +191,7 @@ func (r *Reader) finishObject() ([]byte, error) {
 // nil and stops. Such lines occur because curl's -d drops line feeds, and old systems end lines with a carriage return.
 func Objects(line []byte) iter.Seq[[]byte] {
 	return func(yield func([]byte) bool) {
-		r := Reader{In: bufio.NewReader(bytes.NewReader(line)), Most: len(line)}
+		r := Reader{In: bufio.NewReader(bytes.NewReader(line)), MaxBytes: len(line)}
 		for {
 			object, err := r.readObject()
 			if errors.Is(err, io.EOF) || !yield(object) || err != nil {

@@ -25,13 +25,13 @@ func TestObjectsAreFoundInAnyLayout(t *testing.T) {
 		"an array without end":       {Reader{Inside: true}, `{"a":1},`, []int{1}, "the list of keys is not closed"},
 		"an object without end":      {Reader{}, `[{"a":1},{"a"`, []int{1}, "the last key is incomplete"},
 		"item that is not an object": {Reader{}, `[{"a":1},7]`, []int{1}, "unexpected '7': each key must"},
-		"too long": {Reader{Most: 10}, `{"a":1}` + "\n" + `{"a":"1234567"}` + "\n", []int{1},
+		"too long": {Reader{MaxBytes: 10}, `{"a":1}` + "\n" + `{"a":"1234567"}` + "\n", []int{1},
 			"more than 10 bytes"},
 	} {
 		r := tc.r
 		r.In, r.Noun = bufio.NewReader(strings.NewReader(tc.text)), "key"
-		if r.Most == 0 {
-			r.Most = 1 << 10
+		if r.MaxBytes == 0 {
+			r.MaxBytes = 1 << 10
 		}
 		var lines []int
 		var text []byte

@@ -21,7 +21,7 @@ type Explanation struct {
 	Proposers []Node        `json:"proposers"`
 	Learners  []Node        `json:"learners"`
 	Clients   []Node        `json:"clients"`
-	Restore   []Remedy      `json:"restore"`
+	Remedies  []Remedy      `json:"restore"`
 	// Configuration is the newest configuration that a node knows to be in the log, or nil.
 	Configuration *paxos.Configuration `json:"configuration,omitempty"`
 	// Lists is set only if nodes were started with different lists of acceptors.
@@ -89,7 +89,7 @@ type Remedy struct {
 
 // FirstCommand returns the command of the most urgent remedy that has one, or "".
 func (e Explanation) FirstCommand() string {
-	for _, r := range e.Restore {
+	for _, r := range e.Remedies {
 		if r.Command != "" {
 			return r.Command
 		}
@@ -99,10 +99,10 @@ func (e Explanation) FirstCommand() string {
 
 // Explain judges from st whether the cluster can write and read, and lists remedies.
 func Explain(st Status, platform Platform) Explanation {
-	e := Explanation{platform: platform, Leader: st.Leader, Restore: []Remedy{}, stateLimitProblem: st.FullState(),
+	e := Explanation{platform: platform, Leader: st.Leader, Remedies: []Remedy{}, stateLimitProblem: st.FullState(),
 		lacksRoom: st.LacksRoom()}
 	e.service = st.Service(platform.Endpoints)
-	e.partlyUnreachable = e.service.Leader != "" && st.Hidden(platform.State)
+	e.partlyUnreachable = e.service.Leader != "" && st.HasUnexplainedSilence(platform.State)
 	e.Strangers, e.Access = findStrangers(st), findAccess(st.Nodes)
 	e.accessRemedy = newClusterAccessRemedy(st.Nodes)
 	byRole := map[paxos.RoleName]*[]Node{paxos.AcceptorRole: &e.Acceptors, paxos.ProposerRole: &e.Proposers,

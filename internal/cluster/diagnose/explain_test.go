@@ -44,12 +44,12 @@ func TestExplainJudgesWritesAndReads(t *testing.T) {
 		e := Explain(statusWithSilentNodes(c.silent), Platform{Start: start})
 		if e.Writes.Possible != c.writes || e.Reads.Possible != c.reads || e.FirstCommand() != c.command {
 			t.Errorf("silent nodes %q: writes = %+v, reads = %+v, remedies = %+v; want %v, %v, first command %q",
-				c.silent, e.Writes, e.Reads, e.Restore, c.writes, c.reads, c.command)
+				c.silent, e.Writes, e.Reads, e.Remedies, c.writes, c.reads, c.command)
 		}
 		bare := Explain(statusWithSilentNodes(c.silent), Platform{})
-		if bare.Writes != e.Writes || bare.FirstCommand() != "" || len(bare.Restore) != len(e.Restore) {
+		if bare.Writes != e.Writes || bare.FirstCommand() != "" || len(bare.Remedies) != len(e.Remedies) {
 			t.Errorf("silent nodes %q, no platform: writes = %+v, remedies = %+v; want the same without commands",
-				c.silent, bare.Writes, bare.Restore)
+				c.silent, bare.Writes, bare.Remedies)
 		}
 	}
 }
@@ -59,7 +59,7 @@ func TestExplainNamesHeldProposers(t *testing.T) {
 	st.Nodes[0].Health.State = map[string]any{"acceptors_answering": 3, "held_ms": "5000"}
 	st.Leader = ""
 	e := Explain(st, Platform{})
-	if text := fmt.Sprint(e.Writes, e.Restore); !strings.Contains(text, "are held") ||
+	if text := fmt.Sprint(e.Writes, e.Remedies); !strings.Contains(text, "are held") ||
 		!strings.Contains(text, "DELETE /hold") {
 		t.Errorf("explanation = %s, want it to name the hold and how to end it", text)
 	}
@@ -68,7 +68,7 @@ func TestExplainNamesHeldProposers(t *testing.T) {
 func TestExplainNamesNodesThatRequireNoCertificate(t *testing.T) {
 	st := statusWithSilentNodes("")
 	st.Nodes[5].Health.NeedsCertificate = true
-	text := fmt.Sprint(Explain(st, Platform{}).Restore)
+	text := fmt.Sprint(Explain(st, Platform{}).Remedies)
 	if !strings.Contains(text, "at u, but not at p, a") {
 		t.Errorf("remedies = %s, want them to say that only u requires a certificate", text)
 	}

@@ -193,7 +193,7 @@ func appliedCell(x Node) string {
 }
 
 func (e *Explanation) restoreRows(row func(...any)) {
-	if len(e.Restore) == 0 {
+	if len(e.Remedies) == 0 {
 		return
 	}
 	row()
@@ -202,7 +202,7 @@ func (e *Explanation) restoreRows(row func(...any)) {
 	} else {
 		row("To restore service:")
 	}
-	for _, r := range e.Restore {
+	for _, r := range e.Remedies {
 		if r.Command == "" {
 			row("  " + r.Why)
 			continue

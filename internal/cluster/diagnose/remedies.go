@@ -73,7 +73,7 @@ func (e *Explanation) suggestRemedies() {
 					"other acceptors answers, an empty volume is admitted automatically; otherwise bind the old "+
 					"volume (docs/operate/members.md, Healing)", x.ID))
 		case x.diskLost:
-			e.Restore = append(e.Restore, e.lostDiskRemedy(x))
+			e.Remedies = append(e.Remedies, e.lostDiskRemedy(x))
 		case x.Cloned != "":
 			e.addRemedy("", e.cloneRemedy(x))
 		case x.Health != nil && x.Field("damaged") != "" && e.Configuration != nil:
@@ -94,10 +94,10 @@ func (e *Explanation) suggestRemedies() {
 	}
 	e.suggestForLearners()
 	e.suggestRecovery()
-	if e.service.Obstacles != nil && e.leader() != nil && len(e.Restore) == 0 && !e.lacksConnections() {
+	if e.service.Obstacles != nil && e.leader() != nil && len(e.Remedies) == 0 && !e.lacksConnections() {
 		e.addRemedy("", "check the network between the nodes, in both directions: "+e.service.Sentence())
 	}
-	if len(e.Restore) == 0 {
+	if len(e.Remedies) == 0 {
 		e.suggestLinks()
 	}
 }
@@ -175,7 +175,7 @@ func silentMembers(list []Node) (found []Node) {
 
 // addRemedy appends a remedy. command is "" for mere advice.
 func (e *Explanation) addRemedy(command, why string) {
-	e.Restore = append(e.Restore, Remedy{command, why})
+	e.Remedies = append(e.Remedies, Remedy{command, why})
 }
 
 // suggestStarts suggests how to start silent nodes.
@@ -183,7 +183,7 @@ func (e *Explanation) suggestStarts(down []Node) {
 	byCommand := e.platform.groupByCommand(down)
 	for _, command := range slices.Sorted(maps.Keys(byCommand)) {
 		why := joinReasons(byCommand[command])
-		switch at := slices.IndexFunc(e.Restore, func(r Remedy) bool { return r.Command == command }); {
+		switch at := slices.IndexFunc(e.Remedies, func(r Remedy) bool { return r.Command == command }); {
 		case command == "" && e.platform.Start == nil:
 			if slices.ContainsFunc(byCommand[command], Node.hasTimedOut) {
 				why += ". A node that runs, but gives no answer in time, is cut off or lacks CPU"
@@ -196,7 +196,7 @@ func (e *Explanation) suggestStarts(down []Node) {
 		case command == "":
 			e.addRemedy("", "running, and no answer: "+why)
 		case at >= 0:
-			e.Restore[at].Why += "; " + why
+			e.Remedies[at].Why += "; " + why
 		default:
 			e.addRemedy(command, why)
 		}

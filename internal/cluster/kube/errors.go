@@ -31,5 +31,5 @@ func (e *Error) Error() string { return e.Detail }
 // Unwrap returns the underlying error.
 func (e *Error) Unwrap() error { return e.Err }
 
-// General reports whether the error concerns the whole cluster, and not just one node.
-func (e *Error) General() bool { return e.Kind != NodeDown && e.Kind != Lost }
+// AffectsCluster reports whether the error concerns the whole cluster, and not just one node.
+func (e *Error) AffectsCluster() bool { return e.Kind != NodeDown && e.Kind != Lost }

@@ -147,7 +147,7 @@ func (s *apiServer) open() *Cluster {
 	s.t.Helper()
 	c, err := Open(Options{})
 	if err == nil {
-		err = c.Look(context.Background())
+		err = c.LoadNodes(context.Background())
 	}
 	if err != nil {
 		s.t.Fatal(err)

@@ -18,8 +18,8 @@ const (
 	maxResponseBytes = 64 << 20
 )
 
-// Look lists the deployed nodes and their pods, and caches them for Nodes and RoundTrip.
-func (c *Cluster) Look(ctx context.Context) error {
+// LoadNodes lists the deployed nodes and their pods, and caches them for Nodes and RoundTrip.
+func (c *Cluster) LoadNodes(ctx context.Context) error {
 	if err := c.lockListing(ctx); err != nil {
 		return err
 	}
@@ -86,7 +86,7 @@ func (c *Cluster) notDeployed(ctx context.Context) error {
 	if c.Context != "" {
 		detail += " of context " + c.Context
 	}
-	return &Error{Kind: NotDeployed, Detail: detail, Hint: "deploy first: " + c.Deploy()}
+	return &Error{Kind: NotDeployed, Detail: detail, Hint: "deploy first: " + c.DeployCommand()}
 }
 
 // get reads an object from the API server.
@@ -142,7 +142,7 @@ func (c *Cluster) responseError(response *http.Response, text []byte, what strin
 		return c.forbidden(response.StatusCode, message)
 	case http.StatusNotFound:
 		return &Error{Kind: NotDeployed, Detail: fmt.Sprintf("%s: %s", c.describeServer(), message),
-			Hint: "deploy first: " + c.Deploy()}
+			Hint: "deploy first: " + c.DeployCommand()}
 	}
 	return c.unreachable(fmt.Errorf("%s: %s", what, message))
 }

@@ -117,8 +117,8 @@ func (c *Cluster) Kubectl(args string) string {
 	return line + "-n " + c.Namespace + " " + args
 }
 
-// Deploy returns the command line that deploys the nodes.
-func (c *Cluster) Deploy() string {
+// DeployCommand returns the command line that deploys the nodes.
+func (c *Cluster) DeployCommand() string {
 	if c.Context == "" {
 		return "scripts/deploy-paxos-k8s.sh"
 	}

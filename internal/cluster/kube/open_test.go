@@ -41,10 +41,10 @@ func TestOpenAndLookClassifyTheirErrors(t *testing.T) {
 			}
 			c, err := Open(x.options)
 			if err == nil {
-				err = c.Look(t.Context())
+				err = c.LoadNodes(t.Context())
 			}
 			var e *Error
-			if !errors.As(err, &e) || e.Kind != x.kind || !e.General() {
+			if !errors.As(err, &e) || e.Kind != x.kind || !e.AffectsCluster() {
 				t.Fatalf("want %s: %v", x.kind, err)
 			}
 			for _, words := range x.words {
@@ -118,7 +118,7 @@ func TestErrorsHideThePasswordInTheServerAddress(t *testing.T) {
 		writeKubeconfig(t, server, "here")
 		c, err := Open(Options{})
 		if err == nil {
-			err = c.Look(t.Context())
+			err = c.LoadNodes(t.Context())
 		}
 		if err == nil || strings.Contains(err.Error(), "hush") {
 			t.Errorf("%s: %v", server, err)

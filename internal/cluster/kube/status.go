@@ -108,7 +108,7 @@ func LostClaim(state string) bool { return lostClaim.MatchString(state) }
 func (c *Cluster) Remedy(n Node) string {
 	switch {
 	case len(n.Pods) == 0 && !n.Deployed:
-		return c.Deploy()
+		return c.DeployCommand()
 	case n.OnMachine() && n.Replicas == 0:
 		return c.Kubectl("scale " + n.scaleArgs)
 	case n.OnMachine() && len(n.Pods) == 0:
@@ -122,7 +122,7 @@ func (c *Cluster) Remedy(n Node) string {
 	}
 	p := n.Pods[len(n.Pods)-1]
 	if n.Role == "learner" && LostClaim(p.Why) {
-		return c.Deploy()
+		return c.DeployCommand()
 	}
 	if p.Restarts > 0 && p.Phase == "Running" {
 		return c.Kubectl("logs " + p.Name + " --previous")

@@ -29,10 +29,10 @@ const (
 	idleTimeout         = time.Minute
 )
 
-// Secure finds out whether the nodes require TLS. If they do, and the user may read OperatorSecret or AuthoritySecret,
+// ConfigureTLS finds out whether the nodes require TLS. If they do, and the user may read OperatorSecret or AuthoritySecret,
 // requests go through port-forwards with an operator's certificate: the API server's proxy cannot present one. Other
 // users stay with the proxy. Call it before the first RoundTrip.
-func (c *Cluster) Secure(ctx context.Context) error {
+func (c *Cluster) ConfigureTLS(ctx context.Context) error {
 	var settings struct {
 		Data map[string]string `json:"data"`
 	}
@@ -96,7 +96,7 @@ func (c *Cluster) findOperator(ctx context.Context, cluster string) (*tls.Config
 		unusable = cmp.Or(unusable, error(&Error{
 			Kind:   BadConfig,
 			Detail: fmt.Sprintf("the Secret %s cannot be used: %v", name, err),
-			Hint:   c.Deploy() + " --renew renews all certificates",
+			Hint:   c.DeployCommand() + " --renew renews all certificates",
 			Err:    err,
 		}))
 	}

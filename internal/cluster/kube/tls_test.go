@@ -120,7 +120,7 @@ func TestSecureChoosesPortForwardOrProxy(t *testing.T) {
 			s.forbiddenPath = x.forbids
 			c := s.open()
 			defer c.CloseIdleConnections()
-			if err := c.Secure(t.Context()); err != nil {
+			if err := c.ConfigureTLS(t.Context()); err != nil {
 				t.Fatal(err)
 			}
 			var arrived atomic.Bool
@@ -146,7 +146,7 @@ func TestDamagedSecretErrorSuggestsRenewal(t *testing.T) {
 		node, operator := newSecrets(t)
 		delete(operator, file)
 		var e *Error
-		err := newTLSAPIServer(t, "nodes", node, operator).open().Secure(t.Context())
+		err := newTLSAPIServer(t, "nodes", node, operator).open().ConfigureTLS(t.Context())
 		if !errors.As(err, &e) || !strings.Contains(e.Hint, "--renew") {
 			t.Errorf("without %s: %v", file, err)
 		}
@@ -164,7 +164,7 @@ func TestAuthoritySecretReplacesAnOperatorSecret(t *testing.T) {
 		}
 		c := s.open()
 		defer c.CloseIdleConnections()
-		if err := c.Secure(t.Context()); err != nil {
+		if err := c.ConfigureTLS(t.Context()); err != nil {
 			t.Fatal(err)
 		}
 		response := must(c.RoundTrip(must(http.NewRequest("GET", "http://client1:6000/health", nil))))

@@ -118,7 +118,7 @@ func TestNodeThatIsDownLooksLikeARefusedConnection(t *testing.T) {
 		if !errors.Is(err, client.ErrUnavailable) {
 			t.Errorf("%s: %v", address, err)
 		}
-		if e := (*Error)(nil); !errors.As(err, &e) || e.Kind != NodeDown || e.General() {
+		if e := (*Error)(nil); !errors.As(err, &e) || e.Kind != NodeDown || e.AffectsCluster() {
 			t.Errorf("%s: %v is not a NodeDown error", address, err)
 		}
 		if sent, err := newClientVia(t, c, address, "client2:6000").Send(t.Context(), "v"); err != nil ||

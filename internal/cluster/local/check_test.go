@@ -71,7 +71,7 @@ func TestOptionsAreNotSavedIfStartFails(t *testing.T) {
 	if err := c.Start("client1"); err == nil {
 		t.Error("Start succeeds with a missing program")
 	}
-	if o, found, err := Saved(dir); found || err != nil {
+	if o, found, err := LoadOptions(dir); found || err != nil {
 		t.Errorf("saved options = %+v, %v; want none", o, err)
 	}
 }

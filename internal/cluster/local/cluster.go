@@ -29,14 +29,14 @@ type Cluster struct {
 
 // NotFoundError says that the cluster has no such node.
 type NotFoundError struct {
-	ID   paxos.NodeID
-	Have []Node
+	ID    paxos.NodeID
+	Known []Node
 }
 
 // Error implements error.
 func (e *NotFoundError) Error() string {
-	ids := make([]string, len(e.Have))
-	for i, n := range e.Have {
+	ids := make([]string, len(e.Known))
+	for i, n := range e.Known {
 		ids[i] = string(n.ID)
 	}
 	return fmt.Sprintf("there is no node %q here; there are %s", string(e.ID), strings.Join(ids, ", "))
@@ -57,8 +57,8 @@ func New(o Options) (*Cluster, error) {
 // ErrNoDirectory means that a path is not a directory.
 var ErrNoDirectory = errors.New("is not a directory")
 
-// Saved returns the options with which the cluster in dir was last started. found is false if it was never started.
-func Saved(dir string) (o Options, found bool, err error) {
+// LoadOptions returns the options with which the cluster in dir was last started. found is false if it was never started.
+func LoadOptions(dir string) (o Options, found bool, err error) {
 	text, err := os.ReadFile(filepath.Join(dir, optionsFile))
 	switch info, statErr := os.Stat(dir); {
 	case statErr == nil && !info.IsDir():
@@ -86,7 +86,7 @@ const (
 // checkNodeCounts refuses a number of machines or acceptors that differs from the last start. These numbers determine
 // the cluster's first members, which the acceptors' disks record.
 func (c *Cluster) checkNodeCounts() error {
-	old, found, err := Saved(c.opts.Dir)
+	old, found, err := LoadOptions(c.opts.Dir)
 	if err == nil && found && old.Machines != c.opts.Machines {
 		err = &ShapeError{c.opts.Dir, old.Machines}
 	} else if err == nil && found && old.Acceptors != c.opts.Acceptors {
@@ -151,8 +151,8 @@ func (c *Cluster) Dir() string { return c.opts.Dir }
 // clients.
 func (c *Cluster) Nodes() []Node { return append([]Node(nil), c.nodes...) }
 
-// Of lists the nodes of a role.
-func (c *Cluster) Of(role paxos.RoleName) []Node {
+// NodesWithRole lists the nodes of a role.
+func (c *Cluster) NodesWithRole(role paxos.RoleName) []Node {
 	var list []Node
 	for _, n := range c.nodes {
 		if n.Role == role {
@@ -204,7 +204,7 @@ func (c *Cluster) selectNodes(ids []paxos.NodeID) ([]Node, error) {
 // Fresh reports whether no acceptor's disk has ever been written to, and no learner's disk belongs to a cluster. Only
 // such a cluster may be initialised without asking the user: an empty disk beside used ones has lost its data.
 func (c *Cluster) Fresh() (bool, error) {
-	for _, n := range c.Of(paxos.AcceptorRole) {
+	for _, n := range c.NodesWithRole(paxos.AcceptorRole) {
 		entries, err := os.ReadDir(c.DataDir(n.ID))
 		if err != nil && !errors.Is(err, fs.ErrNotExist) {
 			return false, err
@@ -217,7 +217,7 @@ func (c *Cluster) Fresh() (bool, error) {
 			}
 		}
 	}
-	for _, n := range c.Of(paxos.LearnerRole) {
+	for _, n := range c.NodesWithRole(paxos.LearnerRole) {
 		if _, err := os.Stat(c.DataDir(n.ID)); errors.Is(err, fs.ErrNotExist) {
 			continue
 		}

@@ -92,7 +92,7 @@ func (f *Faults) List() (list []Fault, err error) {
 
 // Cluster loads the cluster's saved options and program, so that the result can start nodes.
 func (f *Faults) Cluster() (*Cluster, error) {
-	o, _, err := Saved(f.Dir)
+	o, _, err := LoadOptions(f.Dir)
 	if err != nil {
 		return nil, err
 	}

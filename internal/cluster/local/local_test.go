@@ -169,10 +169,10 @@ func TestClusterStartsInitialisesAndStops(t *testing.T) {
 		}
 	}
 	addresses, err := os.ReadFile(filepath.Join(c.Dir(), "addresses"))
-	if lines := strings.Split(string(addresses), "\n"); err != nil || len(lines) != 6 || lines[4] != "client1="+c.Of(paxos.ClientRole)[0].Address {
+	if lines := strings.Split(string(addresses), "\n"); err != nil || len(lines) != 6 || lines[4] != "client1="+c.NodesWithRole(paxos.ClientRole)[0].Address {
 		t.Errorf("addresses file = %q, %v; want five lines, with client1 last", addresses, err)
 	}
-	saved, found, err := Saved(c.Dir())
+	saved, found, err := LoadOptions(c.Dir())
 	if err != nil || !found || saved.PortOffset != c.opts.PortOffset || saved.Clients != 1 {
 		t.Errorf("saved options = %+v, %v, %v; want those of the start", saved, found, err)
 	}
@@ -320,7 +320,7 @@ func TestFreshMeansThatNoLearnerBelongsToACluster(t *testing.T) {
 		cluster paxos.ClusterID
 		want    bool
 	}{{paxos.ClusterID{}, true}, {paxos.ClusterID{1}, false}} {
-		testutil.Must(t, wal.WriteIdentity(wal.OS(), dir, wal.Stored{Starts: 1,
+		testutil.Must(t, wal.WriteIdentity(wal.OS(), dir, wal.StoredIdentity{Starts: 1,
 			Identity: paxos.Identity{Node: "learner2", Cluster: s.cluster, Store: 1}}))
 		if fresh, err := c.Fresh(); err != nil || fresh != s.want {
 			t.Errorf("with a learner of cluster %q: Fresh = %v, %v; want %v", s.cluster, fresh, err, s.want)
@@ -348,7 +348,7 @@ func TestKeepCopiesAProgramOnceAndRemovesOthers(t *testing.T) {
 	dir, program := t.TempDir(), filepath.Join(t.TempDir(), "program")
 	keep := func(content string) string {
 		testutil.Must(t, os.WriteFile(program, []byte(content), 0o755))
-		path, err := Keep(dir, program)
+		path, err := InstallProgram(dir, program)
 		testutil.Must(t, err)
 		text, err := os.ReadFile(path)
 		if err != nil || string(text) != content {

@@ -17,7 +17,7 @@ import (
 )
 
 const (
-	// probeTimeout is how long WaitUse waits for a client service in one round.
+	// probeTimeout is how long WaitServing waits for a client service in one round.
 	probeTimeout = 2500 * time.Millisecond
 	// probeServerTimeout is the timeout parameter of each request. It is shorter, so that the service's own error
 	// arrives in time.
@@ -32,9 +32,9 @@ func NewProbeKey() string { return "paxosctl-" + rand.Text() }
 // IsProbeKey reports whether a name has the form that NewProbeKey returns.
 func IsProbeKey(name string) bool { return probeKey.MatchString(name) }
 
-// WaitUse waits until each running client service has answered a write and a linearizable read. It is not enough that
+// WaitServing waits until each running client service has answered a write and a linearizable read. It is not enough that
 // there is a leader and all nodes have joined: a learner may still have much of the log to apply.
-func (c *Cluster) WaitUse(ctx context.Context, progress Tell) error {
+func (c *Cluster) WaitServing(ctx context.Context, progress ProgressFunc) error {
 	// The write deletes a key that does not exist. That changes nothing, uses no caller's idempotency key, and is
 	// accepted even while disks are full.
 	path := "/kv/" + NewProbeKey() + "?timeout=" + probeServerTimeout.String()
@@ -84,9 +84,9 @@ func (c *Cluster) probeKeyRequest(ctx context.Context, n Node, method, path stri
 	return err
 }
 
-// Unable says why the cluster cannot answer writes however long the caller waits: no node of some role runs, or too few
+// WhyCannotServe says why the cluster cannot answer writes however long the caller waits: no node of some role runs, or too few
 // acceptors can vote. Otherwise it returns "".
-func (c *Cluster) Unable(ctx context.Context) string {
+func (c *Cluster) WhyCannotServe(ctx context.Context) string {
 	for role, name := range map[paxos.RoleName]string{paxos.ProposerRole: "proposer", paxos.LearnerRole: "learner", paxos.ClientRole: "client service"} {
 		if len(c.nodesWithStatus(role, Running)) == 0 {
 			return "no " + name + " runs"
@@ -95,7 +95,7 @@ func (c *Cluster) Unable(ctx context.Context) string {
 	var mu sync.Mutex
 	// Until an acceptor reports a configuration from the log, assume a majority of the initial acceptors.
 	newest := paxos.Seeds{Acceptors: make([]paxos.NodeID, c.opts.Acceptors)}.Unformed()
-	acceptors := c.Of(paxos.AcceptorRole)
+	acceptors := c.NodesWithRole(paxos.AcceptorRole)
 	notVoting := c.probeNodes(ctx, acceptors, func(ctx context.Context, n Node) string {
 		h, err := c.Health(ctx, n.ID)
 		if err != nil || h.Cluster.IsZero() || h.Status == "mute" || !h.Fit() && h.Configuration != nil {
@@ -116,5 +116,5 @@ func (c *Cluster) Unable(ctx context.Context) string {
 
 // nodesWithStatus lists the nodes of a role whose processes have the given status.
 func (c *Cluster) nodesWithStatus(role paxos.RoleName, status Status) []Node {
-	return slices.DeleteFunc(c.Of(role), func(n Node) bool { return c.State(n.ID).Status != status })
+	return slices.DeleteFunc(c.NodesWithRole(role), func(n Node) bool { return c.State(n.ID).Status != status })
 }

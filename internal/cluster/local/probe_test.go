@@ -52,13 +52,13 @@ func TestUnableNamesWhatIsMissing(t *testing.T) {
 		start paxos.NodeID
 		want  string // Unable's answer before that node is started
 	}{{"client1", "no"}, {"learner1", "no"}, {"proposer2", "no proposer runs"}, {"acceptor1", "0 of 1 acceptors can vote and 1 are needed"}} {
-		if got := c.Unable(testContext(t)); !strings.HasPrefix(got, x.want) {
+		if got := c.WhyCannotServe(testContext(t)); !strings.HasPrefix(got, x.want) {
 			t.Errorf("before %s runs: reason = %q, want %q", x.start, got, x.want)
 		}
 		testutil.Must(t, c.Start(x.start))
 		testutil.Must(t, c.WaitAnswering(testContext(t), nil, x.start))
 	}
-	if got := c.Unable(testContext(t)); got != "" {
+	if got := c.WhyCannotServe(testContext(t)); got != "" {
 		t.Error(got)
 	}
 }
@@ -96,7 +96,7 @@ func TestPortErrorNamesTheCause(t *testing.T) {
 func TestSavedRefusesAFileAsDirectory(t *testing.T) {
 	file := t.TempDir() + "/file"
 	testutil.Must(t, os.WriteFile(file, nil, 0o644))
-	if _, _, err := Saved(file); !errors.Is(err, ErrNoDirectory) || !strings.HasPrefix(err.Error(),
+	if _, _, err := LoadOptions(file); !errors.Is(err, ErrNoDirectory) || !strings.HasPrefix(err.Error(),
 		file+" is not a directory") {
 		t.Errorf("error = %v, want ErrNoDirectory", err)
 	}

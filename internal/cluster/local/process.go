@@ -124,8 +124,8 @@ func (c *Cluster) State(id paxos.NodeID) State {
 	return State{Status: Stopped, Hint: c.exitReason(id)}
 }
 
-// ToldToStop is the message of the last log line of a node that shut down on request, without an error.
-const ToldToStop = "stopped"
+// CleanStopMessage is the message of the last log line of a node that shut down on request, without an error.
+const CleanStopMessage = "stopped"
 
 // exitReason says why a node's process ended, from the last line of its log. It returns "" after a shutdown on request.
 func (c *Cluster) exitReason(id paxos.NodeID) string {
@@ -154,7 +154,7 @@ func (c *Cluster) exitReason(id paxos.NodeID) string {
 		if line.Error != "" {
 			last += ": " + line.Error
 		}
-		if line.Message == ToldToStop {
+		if line.Message == CleanStopMessage {
 			return ""
 		}
 		if line.Level == "info" || line.Level == "debug" {

@@ -78,7 +78,7 @@ func clusterAt(address string) string {
 		if net, _ := os.Readlink(process + "/ns/net"); err != nil || net != ownNetwork {
 			continue
 		}
-		if _, found, err := Saved(dir); found && err == nil {
+		if _, found, err := LoadOptions(dir); found && err == nil {
 			return dir
 		}
 	}

@@ -10,10 +10,10 @@ import (
 	"path/filepath"
 )
 
-// Keep copies a program into the cluster's directory, and returns the copy's path. Nodes need the copy to restart: "go
+// InstallProgram copies a program into the cluster's directory, and returns the copy's path. Nodes need the copy to restart: "go
 // run" removes its program when it ends, and a rebuild would change it. The same program is copied only once. Copies of
 // other programs are removed, which does not affect processes that run them.
-func Keep(dir, program string) (string, error) {
+func InstallProgram(dir, program string) (string, error) {
 	dir, err := filepath.Abs(filepath.Join(dir, "bin"))
 	if err != nil {
 		return "", err

@@ -14,7 +14,7 @@ func TestKeepDoesNotReadTheDirectoryAsAPattern(t *testing.T) {
 		dir, program := filepath.Join(t.TempDir(), name), filepath.Join(t.TempDir(), "program")
 		for _, version := range []string{"old", "new"} {
 			testutil.Must(t, os.WriteFile(program, []byte(version), 0o600))
-			_, err := Keep(dir, program)
+			_, err := InstallProgram(dir, program)
 			testutil.Must(t, err)
 		}
 		if kept, err := os.ReadDir(filepath.Join(dir, "bin")); len(kept) != 1 {

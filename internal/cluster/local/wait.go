@@ -25,14 +25,14 @@ const roundInterval = 50 * time.Millisecond
 // nodeTimeout is how long one node may take to answer in such a round.
 const nodeTimeout = 500 * time.Millisecond
 
-// LateError says what a wait was still waiting for when its context ended.
-type LateError struct {
+// WaitError says what a wait was still waiting for when its context ended.
+type WaitError struct {
 	Cause   error // why the context ended
 	Pending string
 }
 
 // Error implements error.
-func (e *LateError) Error() string {
+func (e *WaitError) Error() string {
 	cause := e.Cause.Error()
 	if e.Cause == context.DeadlineExceeded {
 		cause = "timed out"
@@ -41,10 +41,10 @@ func (e *LateError) Error() string {
 }
 
 // Unwrap returns the cause.
-func (e *LateError) Unwrap() error { return e.Cause }
+func (e *WaitError) Unwrap() error { return e.Cause }
 
 // poll calls done until it returns true or an error. The string that done returns says what is still pending. If ctx
-// ends first, poll returns a *LateError with the last string from before ctx ended. A later string is useless, because
+// ends first, poll returns a *WaitError with the last string from before ctx ended. A later string is useless, because
 // a call that ctx cut short reports every node as pending.
 func poll(ctx context.Context, interval time.Duration, done func() (bool, string, error)) error {
 	ticker := time.NewTicker(interval)
@@ -60,7 +60,7 @@ func poll(ctx context.Context, interval time.Duration, done func() (bool, string
 		}
 		select {
 		case <-ctx.Done():
-			return &LateError{context.Cause(ctx), last}
+			return &WaitError{context.Cause(ctx), last}
 		case <-ticker.C:
 		}
 	}
@@ -91,11 +91,11 @@ func (c *Cluster) probeNodesWithin(ctx context.Context, limit time.Duration, nod
 	return slices.DeleteFunc(results, func(s string) bool { return s == "" })
 }
 
-// Tell is called with a description of what a wait is waiting for, whenever that changes. It may be nil.
-type Tell func(pending string)
+// ProgressFunc is called with a description of what a wait is waiting for, whenever that changes. It may be nil.
+type ProgressFunc func(pending string)
 
 // onChange returns a function that calls t, unless the text is empty or the same as last time.
-func (t Tell) onChange() func(string) {
+func (t ProgressFunc) onChange() func(string) {
 	last := ""
 	return func(now string) {
 		if t != nil && now != last && now != "" {
@@ -107,7 +107,7 @@ func (t Tell) onChange() func(string) {
 
 // WaitAnswering waits until the nodes with these ids answer, or all nodes if no id is given. It fails at once if one of
 // them has ended.
-func (c *Cluster) WaitAnswering(ctx context.Context, progress Tell, ids ...paxos.NodeID) error {
+func (c *Cluster) WaitAnswering(ctx context.Context, progress ProgressFunc, ids ...paxos.NodeID) error {
 	nodes, err := c.selectNodes(ids)
 	if err != nil {
 		return err
@@ -208,9 +208,9 @@ var ErrRefused = errors.New("the acceptors refuse to be initialised")
 
 // Initialise forms the cluster, and returns its id. It also succeeds if the cluster was formed before. It asks the
 // acceptors in turn until ctx ends, and all of them must be running.
-func (c *Cluster) Initialise(ctx context.Context, progress Tell) (paxos.ClusterID, error) {
+func (c *Cluster) Initialise(ctx context.Context, progress ProgressFunc) (paxos.ClusterID, error) {
 	report := progress.onChange()
-	acceptors := c.Of(paxos.AcceptorRole)
+	acceptors := c.NodesWithRole(paxos.AcceptorRole)
 	var cluster paxos.ClusterID
 	attempt := -1
 	err := poll(ctx, roundInterval, func() (bool, string, error) {
@@ -253,7 +253,7 @@ func (c *Cluster) WaitLeader(ctx context.Context) (paxos.NodeID, error) {
 	var best client.Leader
 	err := poll(ctx, roundInterval, func() (bool, string, error) {
 		var mu sync.Mutex
-		reports := c.probeNodes(ctx, c.Of(paxos.ProposerRole), func(ctx context.Context, n Node) string {
+		reports := c.probeNodes(ctx, c.NodesWithRole(paxos.ProposerRole), func(ctx context.Context, n Node) string {
 			var l client.Leader
 			if err := c.get(ctx, n, "/leader", &l); err != nil {
 				return string(n.ID) + " does not answer"
@@ -272,7 +272,7 @@ func (c *Cluster) WaitLeader(ctx context.Context) (paxos.NodeID, error) {
 
 // WaitReady waits until every node answers and knows its cluster, a proposer leads, and each client service has
 // answered a write and a read. It tolerates acceptors that may not vote, as long as a quorum is left.
-func (c *Cluster) WaitReady(ctx context.Context, progress Tell) (leader paxos.NodeID, err error) {
+func (c *Cluster) WaitReady(ctx context.Context, progress ProgressFunc) (leader paxos.NodeID, err error) {
 	if err := c.WaitAnswering(ctx, progress); err != nil {
 		return "", err
 	}
@@ -286,7 +286,7 @@ func (c *Cluster) WaitReady(ctx context.Context, progress Tell) (leader paxos.No
 	if err := c.waitJoined(ctx, progress, c.nodes); err != nil {
 		return leader, err
 	}
-	return leader, c.WaitUse(ctx, progress)
+	return leader, c.WaitServing(ctx, progress)
 }
 
 // whileAllRun returns a context that is cancelled when any node ends, because a wait for all nodes could then never
@@ -310,12 +310,12 @@ func (c *Cluster) whileAllRun(ctx context.Context) (context.Context, func()) {
 
 // WaitJoined waits until the nodes with these ids know their cluster. The nodes must already answer. It returns at once
 // unless a majority of the acceptors knows the cluster, because the nodes learn it from them.
-func (c *Cluster) WaitJoined(ctx context.Context, progress Tell, ids ...paxos.NodeID) error {
+func (c *Cluster) WaitJoined(ctx context.Context, progress ProgressFunc, ids ...paxos.NodeID) error {
 	nodes, err := c.selectNodes(ids)
 	if err != nil {
 		return err
 	}
-	acceptors := c.Of(paxos.AcceptorRole)
+	acceptors := c.NodesWithRole(paxos.AcceptorRole)
 	notJoined := c.probeNodes(ctx, acceptors, func(ctx context.Context, n Node) string {
 		if h, err := c.Health(ctx, n.ID); err != nil || h.Cluster.IsZero() {
 			return string(n.ID)
@@ -329,7 +329,7 @@ func (c *Cluster) WaitJoined(ctx context.Context, progress Tell, ids ...paxos.No
 }
 
 // waitJoined waits until each node has joined its cluster, or only waits to be added as a member.
-func (c *Cluster) waitJoined(ctx context.Context, progress Tell, nodes []Node) error {
+func (c *Cluster) waitJoined(ctx context.Context, progress ProgressFunc, nodes []Node) error {
 	report := progress.onChange()
 	return poll(ctx, roundInterval, func() (bool, string, error) {
 		waiting := c.probeNodes(ctx, nodes, func(ctx context.Context, n Node) string {
@@ -350,7 +350,7 @@ func (c *Cluster) waitJoined(ctx context.Context, progress Tell, nodes []Node) e
 // awaitsConfirmation reports whether an acceptor that has just started still waits for a learner to confirm that its
 // votes count. Until then, its status "ok" is based only on its own disk.
 func (c *Cluster) awaitsConfirmation(ctx context.Context, n Node, h *client.Health) bool {
-	if n.Role != paxos.AcceptorRole || !h.Fit() || !slices.ContainsFunc(c.Of(paxos.LearnerRole),
+	if n.Role != paxos.AcceptorRole || !h.Fit() || !slices.ContainsFunc(c.NodesWithRole(paxos.LearnerRole),
 		func(learner Node) bool { return c.State(learner.ID).Status == Running }) {
 		return false
 	}
@@ -373,7 +373,7 @@ func (c *Cluster) WaitVersion(ctx context.Context) {
 	ctx, cancel := context.WithTimeout(ctx, versionTimeout)
 	defer cancel()
 	_ = poll(ctx, roundInterval, func() (bool, string, error) {
-		pending := c.probeNodes(ctx, c.Of(paxos.LearnerRole), func(ctx context.Context, n Node) string {
+		pending := c.probeNodes(ctx, c.NodesWithRole(paxos.LearnerRole), func(ctx context.Context, n Node) string {
 			h, err := c.Health(ctx, n.ID)
 			if err != nil || h.ClusterVersion != nil && h.ClusterVersion.Next != 0 || h.Users == api.UsersPending {
 				return string(n.ID)

@@ -53,7 +53,7 @@ func TestWaitAnsweringNamesOnlySilentNodes(t *testing.T) {
 	var reported []string
 	err := c.WaitAnswering(ctx, func(s string) { reported = append(reported, s) })
 	want := "learner1, client1 (paused) to answer"
-	var late *LateError
+	var late *WaitError
 	if !errors.As(err, &late) || late.Pending != want || strings.Join(reported, "|") != want ||
 		!errors.Is(err, context.DeadlineExceeded) {
 		t.Errorf("WaitAnswering = %v with progress %q, want a timeout waiting for %q", err, reported, want)
@@ -73,7 +73,7 @@ func TestPollReportsWhatWasPendingBeforeTheDeadline(t *testing.T) {
 		cancel()
 		return false, "everyone", nil
 	})
-	var late *LateError
+	var late *WaitError
 	if !errors.As(err, &late) || late.Pending != "one" {
 		t.Error(err)
 	}

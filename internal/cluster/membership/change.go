@@ -58,9 +58,9 @@ type Change struct {
 	lastSubmitted bool // the last step of this change is in the log
 }
 
-// Want returns the wanted members: a copy of the current members, changed by edit.
-func (c *Change) Want(ctx context.Context, edit func(*api.MemberChange) error) (api.MemberChange, error) {
-	now := c.Now.Configuration
+// WantedMembers returns the wanted members: a copy of the current members, changed by edit.
+func (c *Change) WantedMembers(ctx context.Context, edit func(*api.MemberChange) error) (api.MemberChange, error) {
+	now := c.Current.Configuration
 	want := api.MemberChange{Acceptors: now.Acceptors(), Learners: slices.Clone(now.Learners),
 		Read: now.Read, Write: now.Write}
 	if err := edit(&want); err != nil {
@@ -76,9 +76,9 @@ func (c *Change) Want(ctx context.Context, edit func(*api.MemberChange) error) (
 // already, it allows any change, which may be a step of the repair. Learners cannot check this: they do not know which
 // disks are full.
 func (c *Change) checkRoom(ctx context.Context, want *api.MemberChange) error {
-	now := c.Now.Configuration
+	now := c.Current.Configuration
 	answers := func(id paxos.NodeID) bool {
-		return slices.ContainsFunc(c.Now.Disks, func(d api.SeenDisk) bool { return d.Acceptor == id })
+		return slices.ContainsFunc(c.Current.Disks, func(d api.SeenDisk) bool { return d.Acceptor == id })
 	}
 	isSilent := func(id paxos.NodeID) bool { return !answers(id) }
 	full := c.Cluster.FullDisks(ctx, slices.DeleteFunc(paxos.Union(now.Acceptors(), want.Acceptors), isSilent))
@@ -96,15 +96,15 @@ func (c *Change) checkRoom(ctx context.Context, want *api.MemberChange) error {
 
 // Run submits steps until the cluster has the wanted members, and waits until the last step is complete.
 func (c *Change) Run(ctx context.Context, want api.MemberChange) error {
-	initial := c.Now.Configuration
+	initial := c.Current.Configuration
 	for c.expected = initial.Set; !c.lastSubmitted && !c.hasReached(&want, initial); {
-		if now := c.Now.Configuration; !sameNodes(&now.Set, &c.expected) {
+		if now := c.Current.Configuration; !sameNodes(&now.Set, &c.expected) {
 			return exit.Errorf(exit.Conflict, "look at paxosctl member list; if it is still wanted, repeat the command",
 				"somebody else has changed the members: configuration %d has %s", now.Number,
 				Describe(&now.Set))
 		}
 		// An incomplete earlier step blocks the next one, unless it has begun and only learners are left to change.
-		if now := c.Now.Configuration; !now.Complete() && !(now.Since != 0 && c.sameVoters(&want, initial)) {
+		if now := c.Current.Configuration; !now.Complete() && !(now.Since != 0 && c.sameVoters(&want, initial)) {
 			c.Warn("an earlier change, to configuration %d, must be complete first", now.Number)
 			if err := c.awaitCompletion(ctx, time.Now()); err != nil {
 				return err
@@ -115,7 +115,7 @@ func (c *Change) Run(ctx context.Context, want api.MemberChange) error {
 			return err
 		}
 	}
-	if !c.lastSubmitted && !c.Now.Configuration.Complete() {
+	if !c.lastSubmitted && !c.Current.Configuration.Complete() {
 		return c.awaitCompletion(ctx, time.Now())
 	}
 	return nil
@@ -123,12 +123,12 @@ func (c *Change) Run(ctx context.Context, want api.MemberChange) error {
 
 // submitStep submits the next step and waits until it is complete.
 func (c *Change) submitStep(ctx context.Context, want *api.MemberChange, initial *paxos.Configuration) error {
-	startTime, before := time.Now(), c.Now.Configuration
+	startTime, before := time.Now(), c.Current.Configuration
 	step, rest := c.nextStep(want, initial), c.remaining(want, initial)
 	var refusal error
 	if err := c.await(ctx, "the change to be in the log", func() bool {
 		// Plan the step again only if the configuration is unchanged. Otherwise the last attempt may have succeeded.
-		if c.Now.Configuration.At == before.At {
+		if c.Current.Configuration.At == before.At {
 			if c.awaitsNewcomer(want, initial) && time.Since(startTime) < NewcomerTimeout {
 				return false
 			}
@@ -138,7 +138,7 @@ func (c *Change) submitStep(ctx context.Context, want *api.MemberChange, initial
 		now, retry, err := c.Cluster.Submit(ctx, step)
 		switch {
 		case err == nil:
-			c.Now = now
+			c.Current = now
 		case retry, ctx.Err() != nil:
 			return false
 		}
@@ -159,10 +159,10 @@ func (c *Change) submitStep(ctx context.Context, want *api.MemberChange, initial
 // awaitCompletion waits until the present change has begun, and until a Write quorum of disks knows that it is
 // complete.
 func (c *Change) awaitCompletion(ctx context.Context, startTime time.Time) error {
-	submitted := c.Now
-	superseded := func() bool { return c.Now.Configuration.Number > submitted.Configuration.Number }
+	submitted := c.Current
+	superseded := func() bool { return c.Current.Configuration.Number > submitted.Configuration.Number }
 	if err := c.await(ctx, "a leader, and a quorum of the old and of the new acceptors", func() bool {
-		return superseded() || c.Now.Configuration.Since != 0
+		return superseded() || c.Current.Configuration.Since != 0
 	}); err != nil {
 		return err
 	}
@@ -170,7 +170,7 @@ func (c *Change) awaitCompletion(ctx context.Context, startTime time.Time) error
 		c.Observer.Begun(ctx, submitted)
 	}
 	if err := c.await(ctx, "learners to save the state",
-		func() bool { return superseded() || IsComplete(c.Now) }); err != nil {
+		func() bool { return superseded() || IsComplete(c.Current) }); err != nil {
 		return err
 	}
 	if c.Observer != nil {
@@ -195,7 +195,7 @@ func (c *Change) await(ctx context.Context, what string, done func() bool) error
 		case <-ticker.C:
 		}
 		if now, err := c.Cluster.Membership(ctx); err == nil { // after an error, the next tick tries again
-			c.Now = now
+			c.Current = now
 		}
 	}
 	return nil
@@ -224,6 +224,6 @@ func Describe(set *paxos.Set) string {
 
 // HasMembers reports whether the members have changed since a step was planned, and now equal the step's members.
 func HasMembers(m api.Membership, step *api.MemberChange) bool {
-	set := (&Plan{Now: m}).setOf(step)
+	set := (&Plan{Current: m}).setOf(step)
 	return m.Configuration.At > step.Base && sameNodes(&set, &m.Configuration.Set)
 }

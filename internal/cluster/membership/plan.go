@@ -14,10 +14,10 @@ import (
 // In its methods, want is the wanted members, and initial is the configuration at the start of the change. A newcomer
 // is a node or disk that the change adds. To renew an acceptor is to replace its disk with a new, empty one.
 type Plan struct {
-	Now    api.Membership                  // the current members, as a learner last reported them
-	Roles  map[paxos.NodeID]paxos.RoleName // the role of every known node
-	Retire []paxos.NodeID                  // proposers to retire; Remove adds to it
-	Last   []paxos.NodeID                  // learners that must not leave before the last step
+	Current   api.Membership                  // the current members, as a learner last reported them
+	Roles     map[paxos.NodeID]paxos.RoleName // the role of every known node
+	Retire    []paxos.NodeID                  // proposers to retire; Remove adds to it
+	LeaveLast []paxos.NodeID                  // learners that must not leave before the last step
 
 	Warn func(format string, args ...any)
 	// AddCommand returns the command that starts a new node. It may be nil.
@@ -37,15 +37,15 @@ func SetQuorums(want *api.MemberChange, read, write uint32) {
 
 // diskAnswers reports whether a disk answered the learner, either as a member or as waiting to become one.
 func (c *Plan) diskAnswers(disk paxos.StoreOf) bool {
-	return slices.ContainsFunc(c.Now.Disks, func(d api.SeenDisk) bool {
+	return slices.ContainsFunc(c.Current.Disks, func(d api.SeenDisk) bool {
 		return d.StoreOf == disk && (d.Standing == paxos.Member || d.Standing == paxos.Waiting)
 	})
 }
 
 // isWaiting reports whether an acceptor knows the current configuration, and has a disk that waits to become a member.
 func (c *Plan) isWaiting(id paxos.NodeID) bool {
-	return slices.ContainsFunc(c.Now.Disks, func(d api.SeenDisk) bool {
-		now := c.Now.Configuration // At and Since are the slots in which it was written and took effect
+	return slices.ContainsFunc(c.Current.Disks, func(d api.SeenDisk) bool {
+		now := c.Current.Configuration // At and Since are the slots in which it was written and took effect
 		// After a recovery, Since is At + 1, so compare with the lower one.
 		return d.Acceptor == id && d.Standing == paxos.Waiting && d.At >= min(now.Since, now.At)
 	})
@@ -54,7 +54,7 @@ func (c *Plan) isWaiting(id paxos.NodeID) bool {
 // disksToRenew returns the acceptors in want.Renew whose disks have not been replaced yet.
 func (c *Plan) disksToRenew(want *api.MemberChange, initial *paxos.Configuration) []paxos.NodeID {
 	return slices.DeleteFunc(slices.Clone(want.Renew), func(id paxos.NodeID) bool {
-		return paxos.StoreIn(c.Now.Configuration.Disks, id) != paxos.StoreIn(initial.Disks, id)
+		return paxos.StoreIn(c.Current.Configuration.Disks, id) != paxos.StoreIn(initial.Disks, id)
 	})
 }
 
@@ -64,7 +64,7 @@ func (c *Plan) setOf(change *api.MemberChange) paxos.Set {
 	for _, id := range change.Acceptors {
 		disk := paxos.StoreOf{Acceptor: id}
 		if !slices.Contains(change.Renew, id) {
-			disk.Store = paxos.StoreIn(c.Now.Configuration.Disks, id)
+			disk.Store = paxos.StoreIn(c.Current.Configuration.Disks, id)
 		}
 		disks = append(disks, disk)
 	}
@@ -84,13 +84,13 @@ func (c *Plan) remaining(want *api.MemberChange, initial *paxos.Configuration) a
 func (c *Plan) sameVoters(want *api.MemberChange, initial *paxos.Configuration) bool {
 	rest := c.remaining(want, initial)
 	set := c.setOf(&rest)
-	return set.SameVoters(&c.Now.Configuration.Set)
+	return set.SameVoters(&c.Current.Configuration.Set)
 }
 
 // hasReached reports whether the current configuration has the wanted voters and learners.
 func (c *Plan) hasReached(want *api.MemberChange, initial *paxos.Configuration) bool {
 	return c.sameVoters(want, initial) &&
-		slices.Equal(slices.Sorted(slices.Values(want.Learners)), c.Now.Configuration.Learners)
+		slices.Equal(slices.Sorted(slices.Values(want.Learners)), c.Current.Configuration.Learners)
 }
 
 // sameNodes reports whether two sets differ in nothing but disks, as after healing.
@@ -101,7 +101,7 @@ func sameNodes(a, b *paxos.Set) bool {
 
 // newcomers returns the acceptors that a change adds.
 func (c *Plan) newcomers(change *api.MemberChange) []paxos.NodeID {
-	return slices.DeleteFunc(slices.Clone(change.Acceptors), c.Now.Configuration.ListsAcceptor)
+	return slices.DeleteFunc(slices.Clone(change.Acceptors), c.Current.Configuration.ListsAcceptor)
 }
 
 // awaitsNewcomer reports whether want needs a new acceptor, disk or learner that the reporting learner has not seen
@@ -110,7 +110,7 @@ func (c *Plan) awaitsNewcomer(want *api.MemberChange, initial *paxos.Configurati
 	absent := func(id paxos.NodeID) bool { return !c.isWaiting(id) }
 	return slices.ContainsFunc(slices.Concat(c.newcomers(want), c.disksToRenew(want, initial)), absent) ||
 		slices.ContainsFunc(want.Learners, func(id paxos.NodeID) bool {
-			return !c.Now.Configuration.ListsLearner(id) && !slices.Contains(c.Now.Running, id)
+			return !c.Current.Configuration.ListsLearner(id) && !slices.Contains(c.Current.Running, id)
 		})
 }
 
@@ -119,7 +119,7 @@ func (c *Plan) awaitsNewcomer(want *api.MemberChange, initial *paxos.Configurati
 // current and the wanted set. If there is no such step, nextStep returns the whole remaining change, and the learner
 // explains why it refuses that. With want.AtOnce, the operator accepts an unsafe step.
 func (c *Plan) nextStep(want *api.MemberChange, initial *paxos.Configuration) api.MemberChange {
-	now, rest := c.Now.Configuration, c.remaining(want, initial)
+	now, rest := c.Current.Configuration, c.remaining(want, initial)
 	isSafe := func(change *api.MemberChange) bool {
 		set := c.setOf(change)
 		return now.Outlasts(&set, c.diskAnswers)
@@ -145,7 +145,7 @@ func (c *Plan) nextStep(want *api.MemberChange, initial *paxos.Configuration) ap
 					return slices.Contains(leaving[:removed], id)
 				})
 				step := api.MemberChange{Acceptors: append(staying, joining[:joined]...),
-					Learners: paxos.Union(rest.Learners, c.Last), Renew: rest.Renew[:renewed]}
+					Learners: paxos.Union(rest.Learners, c.LeaveLast), Renew: rest.Renew[:renewed]}
 				enough := len(step.Acceptors) >= min(len(now.Disks), len(rest.Acceptors))
 				if size := renewed + removed + joined; size > bestSize && enough && isSafe(&step) {
 					best, bestSize = step, size
@@ -167,7 +167,7 @@ func isInvalid(set paxos.Set) bool {
 
 // RoleOf returns the role of a member or known node, or "".
 func (c *Plan) RoleOf(id paxos.NodeID) paxos.RoleName {
-	switch now := c.Now.Configuration; {
+	switch now := c.Current.Configuration; {
 	case now.ListsAcceptor(id):
 		return paxos.AcceptorRole
 	case now.ListsLearner(id):
@@ -270,7 +270,7 @@ func (c *Plan) Replace(want *api.MemberChange, old, next paxos.NodeID, hasNext b
 				"OLD=NEW", old)
 		}
 		if c.isWaiting(old) || !c.diskAnswers(paxos.StoreOf{Acceptor: old,
-			Store: paxos.StoreIn(c.Now.Configuration.Disks, old)}) {
+			Store: paxos.StoreIn(c.Current.Configuration.Disks, old)}) {
 			want.Renew = paxos.Union(want.Renew, []paxos.NodeID{old})
 		}
 		return nil

@@ -24,10 +24,10 @@ func newPlan(members, waiting string) *Plan {
 			disks, seen.Standing = append(disks, disk), paxos.Member
 		}
 		if letter >= 'a' {
-			c.Now.Disks = append(c.Now.Disks, seen)
+			c.Current.Disks = append(c.Current.Disks, seen)
 		}
 	}
-	c.Now.Configuration = &paxos.Configuration{At: 1, Since: 1, Set: paxos.NewSet(disks, []paxos.NodeID{"learner1"})}
+	c.Current.Configuration = &paxos.Configuration{At: 1, Since: 1, Set: paxos.NewSet(disks, []paxos.NodeID{"learner1"})}
 	return c
 }
 
@@ -48,7 +48,7 @@ func TestNextStepSurvivesTheLossOfItsNewcomers(t *testing.T) {
 		plan := newPlan(c.members, c.waiting)
 		want := api.MemberChange{Acceptors: nodeIDs(strings.Split(c.want, "")), AtOnce: c.atOnce,
 			Learners: []paxos.NodeID{"learner1"}}
-		step := plan.nextStep(&want, plan.Now.Configuration)
+		step := plan.nextStep(&want, plan.Current.Configuration)
 		if got := slices.Sorted(slices.Values(step.Acceptors)); !slices.Equal(got, nodeIDs(strings.Split(c.step, ""))) {
 			t.Errorf("%s: the first step leads to %v, want %s", c.name, got, c.step)
 		}
@@ -92,7 +92,7 @@ func TestReplaceEditsTheWantedMembers(t *testing.T) {
 	} {
 		plan := newPlan("abC", "d")
 		plan.Roles, plan.Warn = map[paxos.NodeID]paxos.RoleName{"d": paxos.AcceptorRole}, t.Logf
-		want := api.MemberChange{Acceptors: plan.Now.Configuration.Acceptors(), Learners: []paxos.NodeID{"learner1"}}
+		want := api.MemberChange{Acceptors: plan.Current.Configuration.Acceptors(), Learners: []paxos.NodeID{"learner1"}}
 		err := plan.Replace(&want, c.old, c.next, true)
 		same := slices.Equal(slices.Sorted(slices.Values(want.Acceptors)), nodeIDs(strings.Split(c.acceptors, "")))
 		if exitCode(err) != c.code || !same || len(want.Renew) != c.renew {
@@ -137,7 +137,7 @@ func TestMachineNameStandsForItsAcceptorAndLearner(t *testing.T) {
 		"m3 is not a member": func(c *Plan, wanted *change) error { return c.Add(wanted, "m3") },
 	} {
 		now := paxos.First([]paxos.StoreOf{{Acceptor: "m1-acceptor", Store: 1}}, []paxos.NodeID{"m1-learner"})
-		c := &Plan{Now: api.Membership{Configuration: now}, Roles: map[paxos.NodeID]paxos.RoleName{
+		c := &Plan{Current: api.Membership{Configuration: now}, Roles: map[paxos.NodeID]paxos.RoleName{
 			"m2-acceptor": paxos.AcceptorRole, "m2-learner": paxos.LearnerRole, "w-acceptor": paxos.AcceptorRole}}
 		wanted := change{Acceptors: now.Acceptors(), Learners: []paxos.NodeID{"m1-learner"}}
 		err := edit(c, &wanted)

@@ -19,10 +19,10 @@ const discoveryWait, discoveryPoll = 2 * time.Second, 100 * time.Millisecond
 // warnOfDiscovery warns if enabling users has broken service discovery: DNS and health checks. It asks the client
 // services, because only they can tell whether their user, password and rights work.
 func warnOfDiscovery(ctx context.Context, env *cli.Env, p *cli.Cluster) {
-	env.Answered()
+	env.CancelSlowWarning()
 	nodes, err := env.Nodes(ctx, p)
 	if err != nil {
-		env.Tell("cannot check that DNS and health checks still work: %s", cli.Sentence(err))
+		env.Warn("cannot check that DNS and health checks still work: %s", cli.Sentence(err))
 	}
 	nodes = slices.DeleteFunc(nodes, func(n diagnose.Target) bool { return n.Role != paxos.ClientRole })
 	// Consul's API and DNS use the catalog. etcd's API does not.
@@ -33,7 +33,7 @@ func warnOfDiscovery(ctx context.Context, env *cli.Env, p *cli.Cluster) {
 		nodes = nil
 		for _, n := range statuses {
 			if n.Health != nil && n.Health.Discovery != "" {
-				env.Tell("warning: at %s, %s\nuntil the client services have that user, paxosctl auth disable "+
+				env.Warn("warning: at %s, %s\nuntil the client services have that user, paxosctl auth disable "+
 					"brings them back", n.ID, n.Health.Discovery)
 				return
 			}

@@ -24,7 +24,7 @@ func LowerTLS(env *cli.Env) *cobra.Command {
 		Example: "  paxosctl lower-tls",
 	}
 	env.RemoteFlags(cmd)
-	cmd.RunE = env.Connected(func(ctx context.Context, p *cli.Cluster, _ []string) error {
+	cmd.RunE = env.RunWithCluster(func(ctx context.Context, p *cli.Cluster, _ []string) error {
 		return lowerTLS(ctx, env, p)
 	})
 	return cmd
@@ -69,7 +69,7 @@ func lowerTLS(ctx context.Context, env *cli.Env, p *cli.Cluster) error {
 		} else if health.TLSEnforced != wanted {
 			return exit.Errorf(exit.Conflict, hint, "a node has raised the requirement to %s again", health.TLSEnforced)
 		}
-		env.Changed("the cluster enforces --tls-require %s", wanted)
+		env.RecordChange("the cluster enforces --tls-require %s", wanted)
 	}
 	return env.Print(map[string]string{"tls_enforced": wanted}, func(row func(...any)) {
 		row("the cluster enforces --tls-require " + wanted)

@@ -121,7 +121,7 @@ func checkExistingRole(ctx context.Context, p *cli.Cluster, name string, rights 
 
 // setPassword sets the password, unless the user already has it: a change would end the user's logins.
 func (a *userAddCmd) setPassword(ctx context.Context, p *cli.Cluster, name string) (client.UsersChanged, error) {
-	if *a.password != "" && p.Accepts(ctx, name, *a.password) {
+	if *a.password != "" && p.AcceptsLogin(ctx, name, *a.password) {
 		return client.UsersChanged{}, nil
 	}
 	return p.SetPassword(ctx, name, *a.password)

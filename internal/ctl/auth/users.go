@@ -19,7 +19,7 @@ import (
 func changeCommand(env *cli.Env, cmd *cobra.Command, message string,
 	change func(ctx context.Context, p *cli.Cluster, args []string) (client.UsersChanged, error)) *cobra.Command {
 	env.StoreFlags(cmd, cli.RetryUsage)
-	cmd.RunE = env.Connected(func(ctx context.Context, p *cli.Cluster, args []string) error {
+	cmd.RunE = env.RunWithCluster(func(ctx context.Context, p *cli.Cluster, args []string) error {
 		changed, err := change(ctx, p, args)
 		if err != nil {
 			return env.WriteError(err)
@@ -28,7 +28,7 @@ func changeCommand(env *cli.Env, cmd *cobra.Command, message string,
 		for i := range words {
 			words[i] = human.Cell(args[i])
 		}
-		env.Changed(message, words...)
+		env.RecordChange(message, words...)
 		if env.Format == "json" {
 			return env.PrintJSON(changed, "  ")
 		}
@@ -43,7 +43,7 @@ func changeCommand(env *cli.Env, cmd *cobra.Command, message string,
 func showCommand(env *cli.Env, cmd *cobra.Command,
 	show func(ctx context.Context, p *cli.Cluster, args []string) (any, func(row func(...any)), error)) *cobra.Command {
 	env.StoreFlags(cmd, cli.RetryUsage)
-	cmd.RunE = env.Connected(func(ctx context.Context, p *cli.Cluster, args []string) error {
+	cmd.RunE = env.RunWithCluster(func(ctx context.Context, p *cli.Cluster, args []string) error {
 		shown, table, err := show(ctx, p, args)
 		if err != nil {
 			return err
@@ -98,7 +98,7 @@ func authEnable(env *cli.Env) *cobra.Command {
 				}
 			}
 			if changed, err = p.EnableAuth(ctx); err == nil && plain {
-				env.Tell("the nodes run without TLS: anyone who reaches their ports can read passwords and " +
+				env.Warn("the nodes run without TLS: anyone who reaches their ports can read passwords and " +
 					"impersonate a node")
 			}
 			if err == nil {
@@ -116,7 +116,7 @@ func addRoot(ctx context.Context, env *cli.Env, p *cli.Cluster) error {
 		return err
 	}
 	if _, err = p.AddUser(ctx, root, ""); errors.Is(err, client.ErrConflict) {
-		env.Tell("removing root's password, which anybody could have set; check paxosctl user list for strangers")
+		env.Warn("removing root's password, which anybody could have set; check paxosctl user list for strangers")
 		_, err = p.SetPassword(ctx, root, "")
 	}
 	if err == nil {
@@ -290,7 +290,7 @@ func roleGrant(env *cli.Env) *cobra.Command {
 				return client.UsersChanged{}, exit.Usagef("%q is not one of read, write and readwrite", args[1])
 			}
 			right := newPermission(&span, args[2], args[1])
-			if span.Many() && right.Key == "" {
+			if span.IsRange() && right.Key == "" {
 				if !*all {
 					return client.UsersChanged{}, exit.Usagef("an empty KEY matches all keys: is a variable not " +
 						"set? Add --all to grant all of them")
@@ -301,7 +301,7 @@ func roleGrant(env *cli.Env) *cobra.Command {
 				}
 			}
 			if !right.Prefix && right.End == "" && strings.TrimRight(right.Key, "/*") != right.Key {
-				env.Tell("%s is one key; for all keys with this prefix, use --prefix", human.Cell(right.Key))
+				env.Warn("%s is one key; for all keys with this prefix, use --prefix", human.Cell(right.Key))
 			}
 			return p.GrantPermission(ctx, args[0], right)
 		})

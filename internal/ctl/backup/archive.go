@@ -97,8 +97,8 @@ func (l *loader) openSelection(ctx context.Context, a *openPlace, s selection) (
 		return nil, l.recordDamage(ctx, a, s.base, errors.New("it has another state than its name says"))
 	}
 	noteProgress(l.Printer, "taking %s, of the cluster %s", human.Cell(b.name), s.base.Cluster)
-	base := salvage.OfBase(b.name, b.header.Cluster, b.base())
-	base.Saved = s.base.Moment()
+	base := salvage.SourceFromBase(b.name, b.header.Cluster, b.base())
+	base.Saved = s.base.EffectiveTime()
 	return []*salvage.Source{base, log}, nil
 }
 

@@ -194,7 +194,7 @@ const repairHint = "a running follower mends the archive within an hour, and a n
 // verifyCluster fails if the newest state cannot be restored, or if damaged files make an earlier period unrestorable.
 func (l *loader) verifyCluster(ctx context.Context, a *openPlace, cluster paxos.ClusterID) error {
 	survey := a.survey()
-	if !survey.HasEnd() {
+	if !survey.CanRestoreEnd() {
 		return exit.Errorf(exit.Failure, repairHint, "the last writes of the cluster %s cannot be restored", cluster)
 	}
 	ifIntact := a.catalog.WithoutDamage().Survey(a.now())
@@ -202,7 +202,7 @@ func (l *loader) verifyCluster(ctx context.Context, a *openPlace, cluster paxos.
 	clear(a.intact) // the earlier checks did not test decryption
 	if err := l.replay(ctx, a, l.chooseTarget, nil); err != nil {
 		return err
-	} else if a.missingKeyErr != nil && !a.survey().HasEnd() {
+	} else if a.missingKeyErr != nil && !a.survey().CanRestoreEnd() {
 		return archiveError(a.missingKeyErr)
 	} else if lost {
 		return exit.Errorf(exit.Failure, "a running follower stores lost segments again while the learners have "+

@@ -110,7 +110,7 @@ func decryptionError(err error) error {
 	switch {
 	case errors.Is(err, backups.ErrEncrypted):
 		return exit.Errorf(exit.Usage, "name the file with its secret key in --identity", "%w", err)
-	case errors.Is(err, backups.ErrAway), errors.Is(err, backups.ErrRefused), errors.Is(err, backups.ErrExpired):
+	case errors.Is(err, backups.ErrUnreachable), errors.Is(err, backups.ErrRefused), errors.Is(err, backups.ErrExpired):
 		return placeError(err)
 	}
 	return exit.Errorf(exit.Failure, otherCopyHint, "%w: %w", err, errUndecryptable)

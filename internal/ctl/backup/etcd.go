@@ -56,7 +56,7 @@ func (l *loader) loadEtcd(ctx context.Context, name string, from source, stream 
 		return nil, cmp.Or(l.spool.Err(), etcdError(sourceName(name), err))
 	}
 	sizes, origin := db.State.Sizes(), "etcd"
-	if db.Whole {
+	if db.HasFullState {
 		origin = "this store"
 	}
 	noteProgress(l.Printer, "%s is from %s at revision %d: %s, %s and %s", sourceName(name), origin,
@@ -64,7 +64,7 @@ func (l *loader) loadEtcd(ctx context.Context, name string, from source, stream 
 		human.Count(sizes.Keys, "key"), human.Count(sizes.Leases, "lease"),
 		human.Count(len(db.State.Users().Names()), "user"))
 	for _, note := range db.Notes {
-		l.Tell("%s", note)
+		l.Warn("%s", note)
 	}
 	return &loadedBackup{name: name, state: db.State, digest: db.Digest, bytes: int64(sizes.StoredBytes), etcd: db}, nil
 }
@@ -95,7 +95,7 @@ func (l *loader) showEtcd(ctx context.Context, name string, from source, stream 
 	if err := l.showLoaded(b, from.modified); err != nil {
 		return err
 	}
-	return incompatibleError(l.Printer, name, b.etcd.Misfits, "change these in etcd, and take another snapshot")
+	return incompatibleError(l.Printer, name, b.etcd.Unimportable, "change these in etcd, and take another snapshot")
 }
 
 func etcdError(name string, err error) error {
@@ -131,7 +131,7 @@ func (r *restoreCmd) checkEtcdImport(nodes []diagnose.NodeStatus) error {
 	}
 	db, state := r.backup.etcd, r.backup.state.(*kv.View)
 	return incompatibleError(&r.Printer, r.backup.name,
-		slices.Concat(listOversized(state, lowestLimits(limits)), db.Misfits),
+		slices.Concat(listOversized(state, lowestLimits(limits)), db.Unimportable),
 		"nothing was changed; start the nodes with higher limits, or change these in etcd and take another snapshot")
 }
 
@@ -142,7 +142,7 @@ func incompatibleError(pr *cli.Printer, name string, list []string, hint string)
 		return nil
 	}
 	for _, misfit := range list {
-		pr.Tell("%s", misfit)
+		pr.Warn("%s", misfit)
 	}
 	return exit.Errorf(exit.Conflict, hint, "%s of %s %s not fit; the first is %s", human.Count(len(list), "part"),
 		sourceName(name), human.Plural(len(list), "does", "do"), list[0])
@@ -178,13 +178,13 @@ func listOversized(state *kv.View, limits client.Limits) (list []string) {
 			continue // the store's own keys have other limits
 		}
 		k := kv.KeyValue{Key: h.Key, Lease: h.Lease}
-		if 2*int(h.Size) > etcd.MostValueBytes(k, int(limits.ValueBytes)) {
+		if 2*int(h.Size) > etcd.MaxValueBytes(k, int(limits.ValueBytes)) {
 			k.Value = c.Value() // smaller values surely fit, so they are not read
 		}
 		if name := kv.FlatName(k.Key); len(k.Key) > int(limits.KeyBytes) {
 			list = append(list, fmt.Sprintf("key %.100q: it has %d bytes, and --max-key-bytes allows %d", name,
 				len(k.Key), limits.KeyBytes))
-		} else if limit := etcd.MostValueBytes(k, int(limits.ValueBytes)); len(k.Value) > limit {
+		} else if limit := etcd.MaxValueBytes(k, int(limits.ValueBytes)); len(k.Value) > limit {
 			list = append(list, fmt.Sprintf("key %.100q: its value has %d bytes, and etcd's API allows %d "+
 				"with this --max-value-bytes", name, len(k.Value), limit))
 		}

@@ -96,12 +96,12 @@ func (f *followCmd) keepFollowing(ctx context.Context, follower *archive.Followe
 		if isPrepared {
 			err = f.follow(ctx, follower)
 		}
-		isPlaceError := !isPrepared || errors.Is(err, backups.ErrAway) || errors.Is(err, backups.ErrRefused)
+		isPlaceError := !isPrepared || errors.Is(err, backups.ErrUnreachable) || errors.Is(err, backups.ErrRefused)
 		switch {
 		case err == nil, errors.Is(err, archive.ErrUnstored), errors.Is(err, archive.ErrUnconfirmed):
 			outcome = err
 		case ctx.Err() != nil:
-		case isPlaceError || !follower.HasAll() || cli.ExitCode(err) != exit.Unavailable:
+		case isPlaceError || !follower.IsComplete() || cli.ExitCode(err) != exit.Unavailable:
 			outcome = exit.Status(cli.ExitCode(followerError(placeError(err))))
 		default: // the cluster is unreachable, and everything it sent is stored
 			outcome = fmt.Errorf("%w: the cluster does not answer", archive.ErrUnconfirmed)

@@ -51,8 +51,8 @@ enough to detect a truncated backup; verify reads everything. Exit code 3: PLACE
 			if b.Damage != nil {
 				list[i].Damage = b.Damage.Error()
 			}
-			if b.Unread != nil {
-				list[i].Unread = "not read: " + b.Unread.Error()
+			if b.ReadError != nil {
+				list[i].Unread = "not read: " + b.ReadError.Error()
 			}
 		}
 		return pr.Print(list, func(row func(...any)) {

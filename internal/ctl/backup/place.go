@@ -200,7 +200,7 @@ func (l *loader) tryNewestBackup(ctx context.Context, a *openPlace, isStale func
 		} else if err != nil {
 			return false, placeError(err)
 		} else if !b.IsGood() {
-			l.Note("%s cannot be used: %v", human.Cell(address), cmp.Or(b.Damage, b.Unread))
+			l.Note("%s cannot be used: %v", human.Cell(address), cmp.Or(b.Damage, b.ReadError))
 			continue
 		} else if isStale != nil && isStale(b) {
 			break

@@ -234,7 +234,7 @@ func (r *recoverCmd) whyOlder() string {
 	case unread >= 0 && r.plan.Doubt != "":
 		return fmt.Sprintf("the damaged journal of %s may have more writes, and its directory is not a source",
 			acceptors[unread].ID)
-	case r.statePlan.IsOlder():
+	case r.statePlan.LacksChosenSlots():
 		return r.statePlan.Shortfall()
 	case r.statePlan.Last == 0 && r.plan.Doubt != "":
 		return "the result would be AN EMPTY STORE"

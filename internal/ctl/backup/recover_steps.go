@@ -48,11 +48,11 @@ func (r *recoverCmd) run(ctx context.Context) (*recoverResult, error) {
 	if err := r.formCluster(ctx, out.Cluster, state); err != nil {
 		return nil, errUnfinished(err)
 	}
-	r.Changed("the cluster %s is made", out.Cluster)
+	r.RecordChange("the cluster %s is made", out.Cluster)
 	if _, err := r.cluster.AwaitReads(ctx); err != nil && !errors.Is(err, client.ErrDenied) {
 		return nil, err
 	}
-	r.RaiseNewCluster(ctx, r.cluster)
+	r.RaiseNewClusterVersion(ctx, r.cluster)
 	return out, nil
 }
 
@@ -77,7 +77,7 @@ func (r *recoverCmd) leaveAll(ctx context.Context) error {
 		if err := r.sendStep(ctx, s.NodeStatus, client.RecoveryStep{Step: "leave"}); err != nil {
 			return err
 		}
-		r.Changed("nodes have left the old cluster")
+		r.RecordChange("nodes have left the old cluster")
 	}
 	r.Note("all acceptors and learners that answer have left the old cluster")
 	return nil

@@ -122,7 +122,7 @@ func (l *loader) restoreKeys(ctx context.Context, keys *undo.Command, args []str
 	}
 	base, _ := b.replayedFrom.(*kv.View)
 	return keys.Run(ctx, &undo.Source{Name: sourceName(b.name), Cluster: b.header.Cluster, Time: b.time, State: state,
-		Base: base, IsEtcd: b.etcd != nil && !b.etcd.Whole})
+		Base: base, IsEtcd: b.etcd != nil && !b.etcd.HasFullState})
 }
 
 // loadedBackup is a state that was read from a backup, or built from several sources.
@@ -151,7 +151,7 @@ func (b *loadedBackup) revisionWarning(plan plans.Restore, next firstState) stri
 		return tooLong + "as in the backup. For short ones, write the keys into a new cluster with restore --prefix"
 	case next.(*kv.View).Revision() >= kv.FirstLongRevision:
 		return tooLong + "because they follow this machine's clock. If it is wrong, restore onto blank nodes again"
-	case view.Version() < paxos.HistoryVersion || b.versionRaised || b.etcd != nil && !b.etcd.Whole:
+	case view.Version() < paxos.HistoryVersion || b.versionRaised || b.etcd != nil && !b.etcd.HasFullState:
 		// A release before cluster version 5 may have restored this backup, with long revisions.
 		return "revisions have at most 14 digits. If programs have seen longer ones, from a restore or recovery by " +
 			"an earlier release, restore onto blank nodes with --long-revisions"

@@ -69,10 +69,10 @@ func (r *restoreCmd) createCluster(ctx context.Context, p *cli.Cluster) error {
 		return err
 	}
 	out.AlreadyRestored = formed.Progress == "already"
-	r.Changed("the cluster %s was restored from %s", plan.Cluster, b.name)
+	r.RecordChange("the cluster %s was restored from %s", plan.Cluster, b.name)
 	latest, err := p.AwaitReads(ctx)
 	if view, ok := state.(*kv.View); ok && errors.Is(err, client.ErrDenied) {
-		r.Tell("the cluster needs a login; if root has no password, it needs TLS")
+		r.Warn("the cluster needs a login; if root has no password, it needs TLS")
 		// Count the keys in the local copy instead. Range cannot fail: the current revision is never compacted.
 		all, _ := view.Range(kv.Range{Span: kv.Prefix(""), CountOnly: true})
 		latest.Count, latest.Revision, err = paxos.Number(all.Count), paxos.Number(view.Revision()), nil
@@ -81,7 +81,7 @@ func (r *restoreCmd) createCluster(ctx context.Context, p *cli.Cluster) error {
 		return err
 	}
 	if !out.AlreadyRestored {
-		r.RaiseNewCluster(ctx, p)
+		r.RaiseNewClusterVersion(ctx, p)
 		r.warnOfRestoredUsers(state)
 	}
 	out.Keys, out.Revision = int(latest.Count), latest.Revision
@@ -102,7 +102,7 @@ func (r *restoreCmd) warnOfRestoredUsers(state firstState) {
 			roots = append(roots, human.Cell(name))
 		}
 	}
-	r.Tell("the users, passwords and rights are those of the backup: repeat any later change, such as a deleted "+
+	r.Warn("the users, passwords and rights are those of the backup: repeat any later change, such as a deleted "+
 		"user; the role root belongs to %s", cmp.Or(human.List(roots), "nobody"))
 }
 
@@ -231,7 +231,7 @@ func (r *restoreCmd) formCluster(ctx context.Context, p *cli.Cluster, plan plans
 		addresses = append(addresses, n.Address)
 	}
 	request := paxos.Begin{NewCluster: plan.Cluster, NewConfig: plan.Config, First: state.Applied(), Time: state.Time()}
-	formed, err := r.Form(ctx, addresses, "start all acceptors; the same command resumes",
+	formed, err := r.FormCluster(ctx, addresses, "start all acceptors; the same command resumes",
 		func(ctx context.Context, address string) (client.Initialised, error) {
 			return p.Begin(ctx, address, request)
 		})

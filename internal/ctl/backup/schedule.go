@@ -197,7 +197,7 @@ func placeError(err error) error {
 			"the credentials have expired: %w", err)
 	case errors.Is(err, backups.ErrUsage), errors.Is(err, backups.ErrCredentials):
 		return exit.Usagef("%w", err)
-	case errors.Is(err, backups.ErrAway):
+	case errors.Is(err, backups.ErrUnreachable):
 		return exit.Errorf(exit.Unavailable, "is the S3 store reachable? See --s3-endpoint",
 			"the backup location does not answer: %w", err)
 	case errors.Is(err, backups.ErrCold):

@@ -185,7 +185,7 @@ func (l *loader) loadAsSource(ctx context.Context, name string) (*salvage.Source
 		return nil, exit.Errorf(exit.Usage, "name it alone, with paxosctl restore",
 			"%s cannot be combined with other sources", sourceName(name))
 	}
-	return salvage.OfBase(sourceName(b.name), b.header.Cluster, b.base()), nil
+	return salvage.SourceFromBase(sourceName(b.name), b.header.Cluster, b.base()), nil
 }
 
 func (b *loadedBackup) base() *salvage.Base {
@@ -256,7 +256,7 @@ func (l *loader) loadSources(ctx context.Context, args []string) (*loadedBackup,
 	switch {
 	case plan.Last == 0:
 		return nil, exit.Errorf(exit.Failure, addSourcesHint, "no state can be read, and no journal begins with slot 1")
-	case plan.IsOlder() && !l.allowOlder:
+	case plan.LacksChosenSlots() && !l.allowOlder:
 		for _, a := range l.places {
 			if a.missingKeyErr != nil { // the missing writes are in encrypted files
 				return nil, archiveError(a.missingKeyErr)

@@ -133,7 +133,7 @@ func (env *Env) startHint(err error, fallback string) string {
 	}
 	var ids []paxos.NodeID
 	c := env.Cluster.Local
-	for _, n := range c.Of(paxos.ClientRole) {
+	for _, n := range c.NodesWithRole(paxos.ClientRole) {
 		ids = append(ids, n.ID)
 	}
 	if CountInState(c, local.Stopped) == len(c.Nodes()) {
@@ -151,7 +151,7 @@ func (env *Env) startHint(err error, fallback string) string {
 // Nodes lists the nodes that gossip knows, and those that are deployed but do not run. The platform is the local
 // cluster or Kubernetes, if the cluster runs on one of them.
 func (env *Env) Nodes(ctx context.Context, p *Cluster) ([]diagnose.Target, error) {
-	found, err := env.Gossip(ctx, p)
+	found, err := env.GossipMembers(ctx, p)
 	if err != nil && p.Local == nil && p.Kube == nil {
 		return nil, err
 	}
@@ -188,8 +188,8 @@ func (env *Env) Nodes(ctx context.Context, p *Cluster) ([]diagnose.Target, error
 	return list, nil
 }
 
-// Gossip asks the client services for the members. If none answers, it asks the other known nodes.
-func (env *Env) Gossip(ctx context.Context, p *Cluster) (client.Members, error) {
+// GossipMembers asks the client services for the members. If none answers, it asks the other known nodes.
+func (env *Env) GossipMembers(ctx context.Context, p *Cluster) (client.Members, error) {
 	found, err := p.Members(ctx)
 	if p.awaitMembers != nil {
 		p.awaitMembers(found.Members)
@@ -223,7 +223,7 @@ func (env *Env) addresses(p *Cluster, role paxos.RoleName) []string {
 		given = FromEnvironment("PAXOS_" + strings.ToUpper(string(role)) + "_ENDPOINTS")
 	}
 	if len(given) == 0 && p.Local != nil {
-		for _, n := range p.Local.Of(role) {
+		for _, n := range p.Local.NodesWithRole(role) {
 			given = append(given, n.Address)
 		}
 	}
@@ -237,7 +237,7 @@ func (env *Env) AddressesOf(ctx context.Context, p *Cluster, role paxos.RoleName
 	if p.Kube != nil && len(list) > 0 {
 		return list, nil // gossip would list the same nodes again, by their pods' addresses
 	}
-	found, err := env.Gossip(ctx, p)
+	found, err := env.GossipMembers(ctx, p)
 	if err != nil && len(list) == 0 {
 		return nil, err
 	}
@@ -340,9 +340,9 @@ func fetchStatus(ctx context.Context, p *Cluster, t diagnose.Target) diagnose.No
 	return status
 }
 
-// Connected returns a RunE function that finds the cluster and calls run. It is for commands that have nothing to check
+// RunWithCluster returns a RunE function that finds the cluster and calls run. It is for commands that have nothing to check
 // before they connect.
-func (env *Env) Connected(run func(context.Context, *Cluster, []string) error) func(*cobra.Command, []string) error {
+func (env *Env) RunWithCluster(run func(context.Context, *Cluster, []string) error) func(*cobra.Command, []string) error {
 	return func(cmd *cobra.Command, args []string) error {
 		return env.WithCluster(cmd, func(ctx context.Context, p *Cluster) error { return run(ctx, p, args) })
 	}

@@ -52,7 +52,7 @@ func NewEnv(s Streams, newRoot func() *cobra.Command) *Env {
 		s.Now = time.Now
 	}
 	env := &Env{}
-	env.Streams, env.newRoot, env.rewrite = s, newRoot, env.Rewrite
+	env.Streams, env.newRoot, env.rewrite = s, newRoot, env.AddClusterFlags
 	return env
 }
 
@@ -77,7 +77,7 @@ func (env *Env) Begin(cmd *cobra.Command) error {
 		}
 	}
 	for _, v := range storeconfig.UnknownVariables() {
-		env.Tell("warning: %s", v)
+		env.Warn("warning: %s", v)
 	}
 	if err := env.resolveTarget(cmd.Flags()); err != nil {
 		return err

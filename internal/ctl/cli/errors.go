@@ -65,7 +65,7 @@ func Describe(err error) (sentence, hint string) {
 		return problem.Detail, translateHint(problem.Hint)
 	case errors.Is(err, service.ErrUsage):
 		return strings.TrimPrefix(err.Error(), service.ErrUsage.Error()+": "), "see --help"
-	case errors.Is(err, client.ErrUnavailable) && errors.As(err, &kubeErr) && kubeErr.General():
+	case errors.Is(err, client.ErrUnavailable) && errors.As(err, &kubeErr) && kubeErr.AffectsCluster():
 		return kubeErr.Detail, kubeErr.Hint
 	case errors.Is(err, client.ErrUnavailable):
 		return strings.TrimPrefix(err.Error(), client.ErrUnavailable.Error()+": "), NoAnswerHint

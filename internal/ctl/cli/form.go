@@ -20,9 +20,9 @@ const FormTimeout = 30 * time.Second
 // ErrNoAcceptor is the error of a command that needs an acceptor's address.
 var ErrNoAcceptor = exit.Errorf(exit.Unavailable, "name some with --acceptors", "no acceptor is known")
 
-// Form forms a new cluster: it sends request to the acceptors in turn, until one reports that forming is done.
+// FormCluster forms a new cluster: it sends request to the acceptors in turn, until one reports that forming is done.
 // timeoutHint is shown if ctx ends first.
-func (env *Env) Form(ctx context.Context, acceptors []string, timeoutHint string,
+func (env *Env) FormCluster(ctx context.Context, acceptors []string, timeoutHint string,
 	request func(context.Context, string) (client.Initialised, error)) (client.Initialised, error) {
 	if len(acceptors) == 0 {
 		return client.Initialised{}, ErrNoAcceptor

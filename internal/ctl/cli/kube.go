@@ -75,8 +75,8 @@ func (env *Env) findOnKube(ctx context.Context) (*Cluster, error) {
 	if err == nil {
 		listCtx, cancel := context.WithTimeout(ctx, discoveryTimeout)
 		defer cancel()
-		if err = c.Look(listCtx); err == nil {
-			err = c.Secure(listCtx)
+		if err = c.LoadNodes(listCtx); err == nil {
+			err = c.ConfigureTLS(listCtx)
 		}
 	}
 	if err != nil {
@@ -86,7 +86,7 @@ func (env *Env) findOnKube(ctx context.Context) (*Cluster, error) {
 	env.Cluster = p
 	p.Endpoints = p.kubeAddresses(paxos.ClientRole)
 	if len(p.Endpoints) == 0 {
-		return nil, exit.Errorf(exit.NotFound, "deploy first: "+c.Deploy(),
+		return nil, exit.Errorf(exit.NotFound, "deploy first: "+c.DeployCommand(),
 			"no client service is deployed in the namespace %s", c.Namespace)
 	}
 	if p.authorization, err = env.authorization(p); err != nil {
@@ -126,8 +126,8 @@ func (p *Cluster) withScheme(addresses []string) []string {
 	return result
 }
 
-// Accepts reports whether a user can log in with a password.
-func (p *Cluster) Accepts(ctx context.Context, name, password string) bool {
+// AcceptsLogin reports whether a user can log in with a password.
+func (p *Cluster) AcceptsLogin(ctx context.Context, name, password string) bool {
 	other := *p
 	other.authorization = client.Basic(name, password)
 	c, err := other.ClientFor(p.Endpoints)
@@ -179,7 +179,7 @@ func CheckProxy(st diagnose.Status, strict bool) error {
 		switch kubeErr := proxyError(n.Err); {
 		case kubeErr == nil, kubeErr.Kind == kube.NodeDown:
 			asked = true
-		case kubeErr.General():
+		case kubeErr.AffectsCluster():
 			general = kubeErr
 		default:
 			lost = kubeErr // blame the proxy only if all nodes fail
@@ -264,7 +264,7 @@ func (env *Env) scaleHint(err error) string {
 	p := env.Cluster
 	listCtx, cancel := context.WithTimeout(context.Background(), diagnose.AnswerTimeout)
 	defer cancel()
-	_ = p.Kube.Look(listCtx) // after an error, the previous listing is used
+	_ = p.Kube.LoadNodes(listCtx) // after an error, the previous listing is used
 	var down []paxos.NodeID
 	for _, n := range p.Kube.Nodes() {
 		if n.Role == string(paxos.ClientRole) && !n.Up() {
@@ -283,8 +283,8 @@ func (env *Env) scaleHint(err error) string {
 // cmdPattern matches a paxosctl command in a text, and a flag that selects its cluster.
 var cmdPattern = regexp.MustCompile(`\bpaxosctl (?:(?:user|role|auth|lease|member) )?[a-z][a-z-]*( --kube| --context)?`)
 
-// Rewrite adds the flags that select the current cluster to the commands in text.
-func (env *Env) Rewrite(text string) string {
+// AddClusterFlags adds the flags that select the current cluster to the commands in text.
+func (env *Env) AddClusterFlags(text string) string {
 	if env.Cluster == nil || env.Cluster.Kube == nil {
 		return env.addDataFlag(text)
 	}

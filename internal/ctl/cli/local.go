@@ -123,7 +123,7 @@ func (dir *LocalDir) DataFlag(cmd *cobra.Command) {
 
 // SavedCluster returns the local cluster of --data, or nil.
 func (dir *LocalDir) SavedCluster() (*local.Cluster, error) {
-	opts, found, err := local.Saved(dir.Data)
+	opts, found, err := local.LoadOptions(dir.Data)
 	if err != nil || !found {
 		return nil, err
 	}

@@ -69,12 +69,12 @@ func writeJSON(to io.Writer, v any, indent string) error {
 
 // Note writes a line to standard error, and cancels WarnIfSlow.
 func (pr *Printer) Note(format string, args ...any) {
-	pr.Answered()
-	pr.Tell(format, args...)
+	pr.CancelSlowWarning()
+	pr.Warn(format, args...)
 }
 
-// Tell writes a line to standard error. Unlike Note, it does not cancel WarnIfSlow.
-func (pr *Printer) Tell(format string, args ...any) {
+// Warn writes a line to standard error. Unlike Note, it does not cancel WarnIfSlow.
+func (pr *Printer) Warn(format string, args ...any) {
 	text := fmt.Sprintf(format, args...)
 	if pr.rewrite != nil {
 		text = pr.rewrite(text)
@@ -110,9 +110,9 @@ func (r changeOutputWriter) Write(b []byte) (int, error) {
 	return n, err
 }
 
-// Changed records that the command has changed the cluster. If the result then cannot be written, the error says that
+// RecordChange records that the command has changed the cluster. If the result then cannot be written, the error says that
 // the change was made, so that the user does not repeat the command.
-func (pr *Printer) Changed(format string, args ...any) {
+func (pr *Printer) RecordChange(format string, args ...any) {
 	if pr.change == nil {
 		pr.change = &changeRecord{}
 		pr.Out = changeOutputWriter{pr.Out, pr.change}
@@ -194,14 +194,14 @@ func (pr *Printer) WarnIfSlow() (stop func()) {
 		select {
 		case <-answered:
 		case <-time.After(SlowAfter):
-			pr.Tell("no answer yet; trying until --timeout. What is missing: paxosctl explain")
+			pr.Warn("no answer yet; trying until --timeout. What is missing: paxosctl explain")
 		}
 	}()
 	return pr.stopWarning
 }
 
-// Answered cancels WarnIfSlow.
-func (pr *Printer) Answered() {
+// CancelSlowWarning cancels WarnIfSlow.
+func (pr *Printer) CancelSlowWarning() {
 	if pr.stopWarning != nil {
 		pr.stopWarning()
 	}

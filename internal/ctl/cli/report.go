@@ -39,7 +39,7 @@ func (env *Env) Report(cmd *cobra.Command, args []string, err error) {
 	if env.failedAsBlank(cmd.Context(), err) {
 		sentence, hint = sentence+"; "+BlankSentence, "nothing was changed; "+BlankHint
 	}
-	hint = env.Rewrite(dropUnknownFlags(cmd, cmp.Or(env.authHint(cmd, err), hint)))
+	hint = env.AddClusterFlags(dropUnknownFlags(cmd, cmp.Or(env.authHint(cmd, err), hint)))
 	if !env.wantsJSON(args) {
 		fmt.Fprintf(env.Err, "%s\n", sentence)
 		if hint != "" {

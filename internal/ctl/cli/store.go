@@ -183,8 +183,8 @@ func (s *SpanFlags) AddFlags(cmd *cobra.Command) {
 	}
 }
 
-// Many reports whether the flags select a range instead of one key.
-func (s *SpanFlags) Many() bool { return s.prefix || s.End != "" || s.fromKey }
+// IsRange reports whether the flags select a range instead of one key.
+func (s *SpanFlags) IsRange() bool { return s.prefix || s.End != "" || s.fromKey }
 
 // Span returns the keys that the flags select for the argument key.
 func (s *SpanFlags) Span(key string) client.KeySpan {

@@ -89,7 +89,7 @@ func (env *Env) targetFromVariables(flags *pflag.FlagSet) error {
 	case t.data && len(t.endpoints.list) > 0:
 		// Count $PAXOS_DATA only if it holds a local cluster. In a node's container the variable is that node's own
 		// setting, and its disk may be the one that needs repair.
-		_, t.data, _ = local.Saved(env.Data)
+		_, t.data, _ = local.LoadOptions(env.Data)
 	case named:
 	case len(env.proposers)+len(env.acceptors) > 0: // any node can list the others
 		t.endpoints = endpoints{list: slices.Concat(env.proposers, env.acceptors), source: "--proposers, --acceptors"}
@@ -174,7 +174,7 @@ func (env *Env) locate() (p *Cluster, saved bool, err error) {
 			return nil, false, err
 		}
 	}
-	for _, n := range c.Of(paxos.ClientRole) {
+	for _, n := range c.NodesWithRole(paxos.ClientRole) {
 		p.Endpoints = append(p.Endpoints, n.Address)
 	}
 	if saved || !t.data {
@@ -192,7 +192,7 @@ func (env *Env) checkBlank(ctx context.Context, p *Cluster) error {
 	if !p.blank {
 		return nil
 	}
-	found, err := env.Gossip(ctx, p)
+	found, err := env.GossipMembers(ctx, p)
 	if err != nil || found.Lineage.IsZero() {
 		return err
 	}

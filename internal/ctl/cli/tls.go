@@ -58,9 +58,9 @@ func (env *Env) tlsFor(p *Cluster, isSavedLocal bool, given endpoints) (files cl
 		return none, false, err
 	}
 	if renewed, err := certs.RenewOperator(files.Certificate); err != nil {
-		env.Tell("warning: cannot renew %s: %v", human.Cell(files.Certificate), err)
+		env.Warn("warning: cannot renew %s: %v", human.Cell(files.Certificate), err)
 	} else if renewed {
-		env.Tell("renewed %s, which was near or past its end", human.Cell(files.Certificate))
+		env.Warn("renewed %s, which was near or past its end", human.Cell(files.Certificate))
 	}
 	if _, err := files.Config(); err != nil {
 		return none, false, exit.Errorf(exit.Usage,

@@ -25,7 +25,7 @@ func (env *Env) resolveData(flags *pflag.FlagSet) error {
 		return exit.Usagef("%w", err)
 	}
 	if warning != "" {
-		env.Tell("warning: %s", warning)
+		env.Warn("warning: %s", warning)
 	}
 	if dir != "" {
 		env.Data = dir

@@ -66,11 +66,11 @@ a quorum have traces.`,
 // AuditResult is the report on a running cluster. Looks counts the scans, Unseen lists what could not be checked, and
 // Objections lists the violations of the protocol.
 type AuditResult struct {
-	Looks      int               `json:"looks"`
-	Counts     audit.ShownCounts `json:"counts"`
-	Nodes      []AuditNode       `json:"nodes"`
-	Unseen     []string          `json:"unseen"`
-	Objections []audit.Objection `json:"objections"`
+	Looks      int                  `json:"looks"`
+	Counts     audit.OnlookerCounts `json:"counts"`
+	Nodes      []AuditNode          `json:"nodes"`
+	Unseen     []string             `json:"unseen"`
+	Objections []audit.Objection    `json:"objections"`
 }
 
 // AuditNode is one node's row in an AuditResult.

@@ -92,7 +92,7 @@ func (l *scanner) scanNode(ctx context.Context, n *scannedNode) error {
 	}
 	switch {
 	case n.Role == paxos.AcceptorRole && n.state.Standing == paxos.Member.String():
-		l.onlooker.Acceptor(n.ID, audit.Shown{Store: n.state.Store, Promise: n.state.Promise, Floor: n.state.Floor, Highest: n.state.Highest})
+		l.onlooker.Acceptor(n.ID, audit.AcceptorStatus{Store: n.state.Store, Promise: n.state.Promise, Floor: n.state.Floor, Highest: n.state.Highest})
 	case n.Role == paxos.LearnerRole:
 		return l.scanLog(ctx, n)
 	}
@@ -118,7 +118,7 @@ func (l *scanner) scanEvents(ctx context.Context, n *scannedNode) error {
 		n.startID = page.Start
 		for _, e := range page.Events {
 			l.onlooker.Event(n.ID, n.startID,
-				audit.ShownEvent{Number: uint64(e.Number), Kind: e.Kind, Ballot: e.Ballot, Slot: e.Slot})
+				audit.LoggedEvent{Number: uint64(e.Number), Kind: e.Kind, Ballot: e.Ballot, Slot: e.Slot})
 		}
 		n.events += len(page.Events)
 		n.lostEvents += uint64(page.Lost)

@@ -29,7 +29,7 @@ is unreachable. Exit code 2: the API server denies access to the nodes.`,
 	env.ProposersFlag(cmd)
 	env.AcceptorsFlag(cmd)
 	env.RemoteFlags(cmd)
-	cmd.RunE = env.Connected(func(ctx context.Context, p *cli.Cluster, _ []string) error {
+	cmd.RunE = env.RunWithCluster(func(ctx context.Context, p *cli.Cluster, _ []string) error {
 		lookupCtx, cancel := context.WithTimeout(ctx, diagnose.AnswerTimeout)
 		list, err := env.Nodes(lookupCtx, p)
 		cancel()
@@ -41,8 +41,8 @@ is unreachable. Exit code 2: the API server denies access to the nodes.`,
 			return err
 		}
 		e := diagnose.Explain(st, platformOf(env, p))
-		for i, r := range e.Restore {
-			e.Restore[i].Command = env.Rewrite(r.Command)
+		for i, r := range e.Remedies {
+			e.Remedies[i].Command = env.AddClusterFlags(r.Command)
 		}
 		if err := env.Print(e, e.Rows); err != nil {
 			return err

@@ -28,7 +28,7 @@ func Status(env *cli.Env) *cobra.Command {
 	env.ProposersFlag(cmd)
 	env.AcceptorsFlag(cmd)
 	env.RemoteFlags(cmd)
-	cmd.RunE = env.Connected(func(ctx context.Context, p *cli.Cluster, _ []string) error {
+	cmd.RunE = env.RunWithCluster(func(ctx context.Context, p *cli.Cluster, _ []string) error {
 		list, err := env.Nodes(ctx, p)
 		if err != nil {
 			return err
@@ -78,7 +78,7 @@ func checkUsable(env *cli.Env, st diagnose.Status) error {
 	}
 	service := st.Service(platform.Endpoints)
 	switch startAll := startHint(env, st.Silent("")); {
-	case service.Leader != "" && st.Hidden(platform.State): // fine: a client service reaches nodes that we cannot
+	case service.Leader != "" && st.HasUnexplainedSilence(platform.State): // fine: a client service reaches nodes that we cannot
 	case st.Leader == "" && !learnerReady:
 		return exit.Errorf(exit.Unavailable, quorum+cmp.Or(startAll, startLearner), "%s; %s", noLeader, noLearner)
 	case st.Leader == "":
@@ -169,7 +169,7 @@ leader, and NEEDED of them are a quorum. Exit code 5: no proposer leads, so noth
 	}
 	env.ProposersFlag(cmd)
 	env.RemoteFlags(cmd)
-	cmd.RunE = env.Connected(func(ctx context.Context, p *cli.Cluster, _ []string) error {
+	cmd.RunE = env.RunWithCluster(func(ctx context.Context, p *cli.Cluster, _ []string) error {
 		lookupCtx, cancel := context.WithTimeout(ctx, diagnose.AnswerTimeout)
 		list, err := env.AddressesOf(lookupCtx, p, paxos.ProposerRole)
 		cancel()
@@ -205,8 +205,8 @@ func Members(env *cli.Env) *cobra.Command {
 	env.ProposersFlag(cmd)
 	env.AcceptorsFlag(cmd)
 	env.RemoteFlags(cmd)
-	cmd.RunE = env.Connected(func(ctx context.Context, p *cli.Cluster, _ []string) error {
-		m, err := env.Gossip(ctx, p)
+	cmd.RunE = env.RunWithCluster(func(ctx context.Context, p *cli.Cluster, _ []string) error {
+		m, err := env.GossipMembers(ctx, p)
 		if err != nil {
 			return err
 		}

@@ -53,7 +53,7 @@ data, and leaves it untouched. paxosctl status shows each node's release.`,
 		if err == nil {
 			result.Cluster = &v
 			if raise {
-				env.Changed("the cluster has version %d", v.Version)
+				env.RecordChange("the cluster has version %d", v.Version)
 			}
 		}
 		printErr := env.Print(result, func(row func(...any)) {
@@ -63,7 +63,7 @@ data, and leaves it untouched. paxosctl status shows each node's release.`,
 			}
 		})
 		if err != nil && !clusterNamed && env.Format != "json" {
-			env.Tell("no cluster has answered; name yours with --endpoints, --data or --context")
+			env.Warn("no cluster has answered; name yours with --endpoints, --data or --context")
 		}
 		if printErr != nil || !clusterNamed {
 			return printErr

@@ -16,7 +16,7 @@ func TestDecodersRefuseExtremeInputWithLittleMemory(t *testing.T) {
 	files["quotes"] = "key,value\n\"" + strings.Repeat(`""`, size/2)
 	files["zeros"] = strings.Repeat("\x00", size)
 	for name, text := range files {
-		testutil.WantLittleMemory(t, name, len(text), func() {
+		testutil.CheckAllocationBound(t, name, len(text), func() {
 			if got := readAndDescribe(text, ""); !strings.HasPrefix(got, "refused") {
 				t.Errorf("%s: got %.100s, want a refusal", name, got)
 			}

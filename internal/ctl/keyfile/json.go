@@ -44,7 +44,7 @@ var listPrefix = regexp.MustCompile(`^\s*\{\s*(?:"count"\s*:\s*\d+\s*,\s*)?` +
 	`(?:"header"\s*:\s*(\{[^{}]*\})\s*,\s*)?"(kvs|keys)"\s*:\s*\[`)
 
 func newJSONReader(body *bufio.Reader, given Format) *jsonReader {
-	r := &jsonReader{objects: jsonlines.Reader{In: body, Most: maxEntryBytes, Noun: "key", Sized: true}}
+	r := &jsonReader{objects: jsonlines.Reader{In: body, MaxBytes: maxEntryBytes, Noun: "key", Sized: true}}
 	head, _ := body.Peek(peekSize)
 	r.asText, r.looksLikeExport = given == JSONLines, bytes.HasPrefix(head, plainForms[0][0])
 	if at := listPrefix.FindSubmatchIndex(head); at != nil {

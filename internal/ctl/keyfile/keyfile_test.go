@@ -219,7 +219,7 @@ func TestExportOfNoKeysIsNotZeroBytes(t *testing.T) {
 	for _, format := range formats {
 		file := encodeEntries(t, format, nil)
 		list, err := readEntries(bytes.NewReader(file), "")
-		if len(file) == 0 || len(list) > 0 || err != nil || !BeginsAsWritten(bytes.NewReader(file)) {
+		if len(file) == 0 || len(list) > 0 || err != nil || !LooksLikeExport(bytes.NewReader(file)) {
 			t.Errorf("export %q is read as %v, %v; want a valid export without keys", file, list, err)
 		}
 	}

@@ -45,8 +45,8 @@ func NewReader(in io.Reader, format Format) (*Reader, error) {
 	return r, nil
 }
 
-// LeftOut returns the names of the unknown columns, which are not read.
-func (r *Reader) LeftOut() []string { return r.unknownColumns }
+// UnknownColumns returns the names of the unknown columns, which are not read.
+func (r *Reader) UnknownColumns() []string { return r.unknownColumns }
 
 // Format is the file's format.
 func (r *Reader) Format() Format { return r.format }

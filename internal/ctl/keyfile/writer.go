@@ -177,8 +177,8 @@ func isSpreadsheetSafe(text string) bool {
 	return !strings.ContainsAny(text, "0123456789") || !numberLike.MatchString(text) && !timeLike.MatchString(text)
 }
 
-// BeginsAsWritten reports whether a file begins like the output of a Writer. It reads no further than the first key.
-func BeginsAsWritten(in io.Reader) bool {
+// LooksLikeExport reports whether a file begins like the output of a Writer. It reads no further than the first key.
+func LooksLikeExport(in io.Reader) bool {
 	body := bufio.NewReader(in)
 	header := "\ufeff" + strings.Join(columns, ",") + "\n"
 	head, _ := body.Peek(len(header))

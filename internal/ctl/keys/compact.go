@@ -29,7 +29,7 @@ already compacted to that revision.`,
 		}
 		return cli.ExactArgs("REVISION")(cmd, args)
 	}
-	cmd.RunE = env.Connected(func(ctx context.Context, p *cli.Cluster, args []string) error {
+	cmd.RunE = env.RunWithCluster(func(ctx context.Context, p *cli.Cluster, args []string) error {
 		var revision uint64
 		if len(args) == 1 {
 			var err error
@@ -44,7 +44,7 @@ already compacted to that revision.`,
 			if err != nil {
 				return err
 			}
-			env.Answered()
+			env.CancelSlowWarning()
 			if uint64(current.Revision) <= keep {
 				env.Note("the store is at revision %d: there is nothing to compact", current.Revision)
 				return printCompacted(env, client.Compacted{Revision: current.Revision})
@@ -58,7 +58,7 @@ already compacted to that revision.`,
 		} else if err != nil {
 			return env.WriteError(err)
 		}
-		env.Changed("the history below revision %d is forgotten", revision)
+		env.RecordChange("the history below revision %d is forgotten", revision)
 		return printCompacted(env, c)
 	})
 	return cmd

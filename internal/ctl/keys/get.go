@@ -63,7 +63,7 @@ learner has.`,
 			opts = append(opts, client.KeysOnly())
 		}
 		return env.WithCluster(cmd, func(ctx context.Context, p *cli.Cluster) error {
-			many := g.Many()
+			many := g.IsRange()
 			if many && !cmd.Flags().Changed("output") {
 				env.Format = "table"
 			}
@@ -150,7 +150,7 @@ func (g *getCmd) printRange(ctx context.Context, p *cli.Cluster, span client.Key
 		if err != nil {
 			return err
 		}
-		g.Answered()
+		g.CancelSlowWarning()
 		if err := g.printLines(k.Keys); err != nil {
 			return err
 		}

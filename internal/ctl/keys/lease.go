@@ -68,7 +68,7 @@ func leaseGrant(env *cli.Env) *cobra.Command {
 			if err != nil {
 				return env.WriteError(err)
 			}
-			env.Changed("the lease %v is granted", l.ID)
+			env.RecordChange("the lease %v is granted", l.ID)
 			return printLease(env, l, l.Lease)
 		})
 	}
@@ -108,7 +108,7 @@ func leaseRevoke(env *cli.Env) *cobra.Command {
 			return err
 		}
 		l.ID = id
-		env.Changed("the lease %v has ended, and its keys are deleted", id)
+		env.RecordChange("the lease %v has ended, and its keys are deleted", id)
 		return printLease(env, l, l.Lease)
 	})
 }
@@ -124,7 +124,7 @@ func leaseKeepAlive(env *cli.Env) *cobra.Command {
 	return leaseSubcommand(env, cmd, func(ctx context.Context, p *cli.Cluster, id kv.LeaseID) error {
 		l, err := p.KeepAlive(ctx, id)
 		if err == nil {
-			env.Changed("the lease %v is renewed", id)
+			env.RecordChange("the lease %v is renewed", id)
 			err = printLease(env, l, l.Lease)
 		}
 		if err != nil || once {
@@ -153,7 +153,7 @@ func leaseList(env *cli.Env) *cobra.Command {
 		Example: "  paxosctl lease list\n  paxosctl lease list -o json",
 	}
 	env.StoreFlags(cmd, cli.RetryUsage)
-	cmd.RunE = env.Connected(func(ctx context.Context, p *cli.Cluster, _ []string) error {
+	cmd.RunE = env.RunWithCluster(func(ctx context.Context, p *cli.Cluster, _ []string) error {
 		l, err := p.Leases(ctx)
 		if err != nil {
 			return err

@@ -108,7 +108,7 @@ outcome --help explains names and statuses.`,
 			return env.WithOutcomeHint(err, outcomeArgs(args[0], isKey))
 		}
 		if o.Status == "burnt" {
-			env.Changed("%s is burnt, and never applies from now on", args[0])
+			env.RecordChange("%s is burnt, and never applies from now on", args[0])
 		}
 		if err := printOutcome(env, o); err != nil {
 			return err

@@ -53,7 +53,7 @@ outcome, or use send.`,
 			if err != nil {
 				return err
 			}
-			env.Changed("the value is chosen, in slot %d", placed.Slot)
+			env.RecordChange("the value is chosen, in slot %d", placed.Slot)
 			return env.Print(placed, func(row func(...any)) {
 				row("STATUS", "SLOT", "POSITION")
 				row("chosen", placed.Slot, placed.Position)

@@ -94,7 +94,7 @@ func Del(env *cli.Env) *cobra.Command {
 		if err != nil {
 			return err
 		}
-		if s.Many() && args[0] == "" && !all {
+		if s.IsRange() && args[0] == "" && !all {
 			return exit.Usagef("an empty KEY matches all keys: is a variable not set? Add --all to delete all of them")
 		}
 		if prev {

@@ -56,9 +56,9 @@ often you send it.`,
 			}
 			return env.WithOutcomeHint(err, name)
 		}
-		env.Changed("the value is applied, in slot %d", sent.Slot)
+		env.RecordChange("the value is applied, in slot %d", sent.Slot)
 		if sent.Status == "pending" {
-			env.Changed("the value was submitted, and paxosctl outcome %v/%d shows its outcome", sent.Session,
+			env.RecordChange("the value was submitted, and paxosctl outcome %v/%d shows its outcome", sent.Session,
 				sent.Sequence)
 		}
 		return printSent(env, sent)

@@ -148,5 +148,5 @@ func recordWrite(env *cli.Env, what string, w client.Written) {
 	if w.Key != nil {
 		what = human.Cell(w.Key.Key) + " " + what
 	}
-	env.Changed("%s, at revision %d", strings.TrimSpace(what), w.Revision)
+	env.RecordChange("%s, at revision %d", strings.TrimSpace(what), w.Revision)
 }

@@ -108,7 +108,7 @@ func localStart(dir *cli.LocalDir) *cobra.Command {
 		joinCtx, cancel := context.WithTimeout(ctx, joinTimeout)
 		defer cancel()
 		// A timeout is not an error here: the node's row shows what the node waits for.
-		if err := c.WaitJoined(joinCtx, nil, ids...); err != nil && !errors.As(err, new(*local.LateError)) {
+		if err := c.WaitJoined(joinCtx, nil, ids...); err != nil && !errors.As(err, new(*local.WaitError)) {
 			return err
 		}
 		usableErr := waitUsable(ctx, dir, c)
@@ -130,7 +130,7 @@ const (
 // waitUsable waits until the client services can write and read. If needed nodes are stopped, it names them and
 // succeeds.
 func waitUsable(ctx context.Context, dir *cli.LocalDir, c *local.Cluster) error {
-	if why := c.Unable(ctx); why != "" && ctx.Err() == nil {
+	if why := c.WhyCannotServe(ctx); why != "" && ctx.Err() == nil {
 		if cli.IsBlank(ctx, c) {
 			dir.Note("nothing can be written yet, %s: %s", cli.BlankSentence, cli.BlankHint)
 			return nil
@@ -142,8 +142,8 @@ func waitUsable(ctx context.Context, dir *cli.LocalDir, c *local.Cluster) error 
 		dir.Note("nothing can be written yet, %s: %s", why, hint)
 		return nil
 	}
-	err := c.WaitUse(ctx, func(pending string) { dir.Note("waiting for %s", pending) })
-	if errors.As(err, new(*local.LateError)) {
+	err := c.WaitServing(ctx, func(pending string) { dir.Note("waiting for %s", pending) })
+	if errors.As(err, new(*local.WaitError)) {
 		return exit.Errorf(exit.Unavailable, "paxosctl explain", "the nodes run, but do not serve requests yet: %w",
 			err)
 	}
@@ -187,7 +187,7 @@ func resolveNodes(dir *cli.LocalDir, cmd *cobra.Command, action nodeAction,
 		if _, ok := c.Node(id); ok && action.allowsSingleNode {
 			named = []paxos.NodeID{id}
 		} else if _, ok := c.Node(named[0]); !ok {
-			return nil, nil, &local.NotFoundError{ID: id, Have: c.Nodes()}
+			return nil, nil, &local.NotFoundError{ID: id, Known: c.Nodes()}
 		}
 		ids = paxos.Union(ids, named)
 	}
@@ -198,7 +198,7 @@ func findLeader(ctx context.Context, dir *cli.LocalDir, c *local.Cluster) (paxos
 	ctx, cancel := context.WithTimeout(ctx, leaderTimeout)
 	defer cancel()
 	id, err := c.WaitLeader(ctx)
-	if late, ok := errors.AsType[*local.LateError](err); ok {
+	if late, ok := errors.AsType[*local.WaitError](err); ok {
 		return "",
 			exit.Errorf(exit.Unavailable, dir.LocalCommand("status", nil), "nobody leads: waited for %s", late.Pending)
 	}
@@ -207,7 +207,7 @@ func findLeader(ctx context.Context, dir *cli.LocalDir, c *local.Cluster) (paxos
 
 // startNodes starts detached nodes and waits until they answer. The nodes in added are first added to the cluster.
 func startNodes(ctx context.Context, dir *cli.LocalDir, ids, added []paxos.NodeID) (*local.Cluster, error) {
-	opts, _, err := local.Saved(dir.Data)
+	opts, _, err := local.LoadOptions(dir.Data)
 	if err != nil {
 		return nil, err
 	}

@@ -37,7 +37,7 @@ An acceptor or learner then waits for paxosctl member add. Other nodes take part
 		}
 		joinCtx, cancel := context.WithTimeout(ctx, joinTimeout)
 		defer cancel()
-		if err := c.WaitJoined(joinCtx, nil, ids...); err != nil && !errors.As(err, new(*local.LateError)) {
+		if err := c.WaitJoined(joinCtx, nil, ids...); err != nil && !errors.As(err, new(*local.WaitError)) {
 			return err
 		}
 		return printRows(dir, queryRows(cmd.Context(), c, ids))

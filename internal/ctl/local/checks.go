@@ -46,7 +46,7 @@ func (u *upCmd) checkCertificates() error {
 // checkDisks fails if so many acceptors are blank that no proposer can lead. Call it once all nodes answer.
 func (u *upCmd) checkDisks(ctx context.Context) error {
 	var blank []paxos.NodeID
-	acceptors := u.cluster.Of(paxos.AcceptorRole)
+	acceptors := u.cluster.NodesWithRole(paxos.AcceptorRole)
 	for _, n := range acceptors {
 		h, err := u.cluster.Health(ctx, n.ID)
 		if state, _ := api.DecodeRoleState(h.State); err == nil && state.HasStanding(paxos.Blank) {
@@ -82,7 +82,7 @@ func (u *upCmd) withHint(err error) error {
 
 // warnMuteAcceptors reports mute acceptors, which may prevent an election.
 func (u *upCmd) warnMuteAcceptors(ctx context.Context) {
-	for _, n := range u.cluster.Of(paxos.AcceptorRole) {
+	for _, n := range u.cluster.NodesWithRole(paxos.AcceptorRole) {
 		if h, err := u.cluster.Health(ctx, n.ID); err == nil && h.Status == "mute" {
 			u.Note("        %s does not vote: %s", n.ID, h.Why)
 		}

@@ -52,7 +52,7 @@ func nodeCommandLine(data string) ([]string, error) {
 	if err != nil {
 		return nil, err
 	}
-	copyPath, err := local.Keep(data, self)
+	copyPath, err := local.InstallProgram(data, self)
 	return []string{copyPath, "node"}, err
 }
 

@@ -91,7 +91,7 @@ func withPermissionHint(err error) error {
 }
 
 func (u *upCmd) prepare(cmd *cobra.Command, args []string) error {
-	saved, known, err := local.Saved(u.Data)
+	saved, known, err := local.LoadOptions(u.Data)
 	if err != nil {
 		return err
 	}
@@ -356,7 +356,7 @@ func (u *upCmd) printNextSteps(list []NodeRow) {
 			clientURL = r.Address
 		}
 	}
-	victim := local.ProcessOf(u.cluster.Of(paxos.AcceptorRole)[0].ID)
+	victim := local.ProcessOf(u.cluster.NodesWithRole(paxos.AcceptorRole)[0].ID)
 	if strings.HasPrefix(clientURL, "https://") {
 		u.Note("\nSee the cluster: %s ui%s", self, dataFlag)
 	} else {

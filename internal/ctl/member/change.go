@@ -77,7 +77,7 @@ func changeCommand(env *cli.Env, cmd *cobra.Command,
 				defer cancel()
 			}
 			c.Change.Cluster, c.Observer = c, c
-			want, err := c.Want(ctx, func(want *client.MemberChange) error { return edit(c, want, args) })
+			want, err := c.WantedMembers(ctx, func(want *client.MemberChange) error { return edit(c, want, args) })
 			if err != nil {
 				return err
 			}
@@ -151,7 +151,7 @@ func (c *memberChange) refresh(ctx context.Context) error {
 	defer cancel()
 	current, err := c.cluster.Membership(callCtx, c.learnerAddress)
 	if err == nil {
-		c.Now = current
+		c.Current = current
 	}
 	return err
 }
@@ -162,7 +162,7 @@ func (c *memberChange) Membership(ctx context.Context) (client.Membership, error
 	if err != nil || time.Since(c.discoveredAt) > time.Second {
 		err = c.discover(ctx)
 	}
-	return c.Now, err
+	return c.Current, err
 }
 
 // Submit implements membership.Cluster.
@@ -175,7 +175,7 @@ func (c *memberChange) run(ctx context.Context, want client.MemberChange) error 
 	if err := c.retireAll(ctx); err != nil {
 		return err
 	}
-	first := c.Now.Configuration
+	first := c.Current.Configuration
 	if err := c.Run(ctx, want); err != nil {
 		return err
 	}
@@ -185,7 +185,7 @@ func (c *memberChange) run(ctx context.Context, want client.MemberChange) error 
 			first.Number, membership.Describe(&first.Set))
 	}
 	if c.Format == "json" {
-		return c.PrintJSON(map[string]any{"configuration": c.Now.Configuration, "steps": c.steps}, "  ")
+		return c.PrintJSON(map[string]any{"configuration": c.Current.Configuration, "steps": c.steps}, "  ")
 	}
 	return nil
 }
@@ -212,7 +212,7 @@ func (c *memberChange) retireAll(ctx context.Context) error {
 		if err := c.cluster.Retire(ctx, t.Address); err != nil {
 			return err
 		}
-		c.Changed("%s no longer stands for election", t.ID)
+		c.RecordChange("%s no longer stands for election", t.ID)
 		c.printf("%s no longer leads or stands for election: it may be stopped", t.ID)
 	}
 	return nil
@@ -226,7 +226,7 @@ func (c *memberChange) printf(format string, args ...any) {
 
 // Submitted implements membership.Observer.
 func (c *memberChange) Submitted() {
-	c.Changed("configuration %d is in the log", c.Now.Configuration.Number)
+	c.RecordChange("configuration %d is in the log", c.Current.Configuration.Number)
 }
 
 // Begun implements membership.Observer.
@@ -237,8 +237,8 @@ func (c *memberChange) Begun(ctx context.Context, m client.Membership) {
 		paused = fmt.Sprintf("; writes paused for at most %v", time.Duration(step.PausedMillis)*time.Millisecond)
 	}
 	since := ""
-	if c.Now.Configuration.Number <= config.Number {
-		since = fmt.Sprint(" since slot ", c.Now.Configuration.Since)
+	if c.Current.Configuration.Number <= config.Number {
+		since = fmt.Sprint(" since slot ", c.Current.Configuration.Since)
 	}
 	c.printf("configuration %d%s: %s%s", config.Number, since, membership.Describe(&config.Set), paused)
 	if step.Warning != "" {
@@ -250,7 +250,7 @@ func (c *memberChange) Begun(ctx context.Context, m client.Membership) {
 // Completed implements membership.Observer.
 func (c *memberChange) Completed(m client.Membership, took time.Duration) {
 	config, step := m.Configuration, &c.steps[len(c.steps)-1]
-	if step.Configuration = c.Now.Configuration; config.Before != nil {
+	if step.Configuration = c.Current.Configuration; config.Before != nil {
 		step.Deletable = removedMembers(config.Before, step.Configuration)
 	}
 	took, deletableNote := took.Round(10*time.Millisecond), ""

@@ -43,9 +43,9 @@ recover). An initialised cluster is not changed. "local up" does this itself.`,
 		if err != nil {
 			return err
 		}
-		env.Changed("the cluster %s is initialised", result.Cluster)
+		env.RecordChange("the cluster %s is initialised", result.Cluster)
 		if result.Progress == "done" {
-			env.RaiseNewCluster(ctx, p)
+			env.RaiseNewClusterVersion(ctx, p)
 		}
 		return env.Print(result, func(row func(...any)) {
 			row("CLUSTER", "INITIALISED")
@@ -72,7 +72,7 @@ func formCluster(ctx context.Context, env *cli.Env, p *cli.Cluster,
 	if err := lists.check(); err != nil {
 		return result, err
 	}
-	result, err = env.Form(ctx, acceptors,
+	result, err = env.FormCluster(ctx, acceptors,
 		"initialisation continues as acceptors answer; paxosctl init shows the result",
 		func(callCtx context.Context, address string) (client.Initialised, error) {
 			result, err := initialise(callCtx, address)

@@ -32,17 +32,17 @@ view.`,
 		Example: "  paxosctl member list\n  paxosctl member list -o json | jq .configuration",
 	}
 	env.RemoteFlags(cmd)
-	cmd.RunE = env.Connected(func(ctx context.Context, p *cli.Cluster, _ []string) error {
+	cmd.RunE = env.RunWithCluster(func(ctx context.Context, p *cli.Cluster, _ []string) error {
 		c := &memberChange{Env: env, cluster: p}
 		if err := c.discover(ctx); err != nil {
 			return err
 		}
-		config := c.Now.Configuration
-		rows := append(diskRows(&c.Now), learnerRows(&c.Now, cli.Examine(ctx, p, c.nodes).Nodes)...)
-		if c.Now.Warning != "" {
-			env.Note("warning: %s", c.Now.Warning)
+		config := c.Current.Configuration
+		rows := append(diskRows(&c.Current), learnerRows(&c.Current, cli.Examine(ctx, p, c.nodes).Nodes)...)
+		if c.Current.Warning != "" {
+			env.Note("warning: %s", c.Current.Warning)
 		}
-		return env.Print(map[string]any{"cluster": c.Now.Cluster, "configuration": config, "members": rows},
+		return env.Print(map[string]any{"cluster": c.Current.Cluster, "configuration": config, "members": rows},
 			func(row func(...any)) {
 				row(diagnose.DescribeConfiguration(config))
 				row()

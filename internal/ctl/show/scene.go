@@ -91,7 +91,7 @@ func (t *terminal) play(cmd *cobra.Command, name string) error {
 			"the scene %s is played on the web page", name)
 	}
 	return t.WithCluster(cmd, func(ctx context.Context, p *cli.Cluster) error {
-		if _, err := t.Gossip(ctx, p); err != nil {
+		if _, err := t.GossipMembers(ctx, p); err != nil {
 			return err
 		}
 		stage := t.newStage(ctx, p)
@@ -121,7 +121,7 @@ func (t *terminal) newStage(ctx context.Context, p *cli.Cluster) *scene.Stage {
 		lookupCtx, cancel := context.WithTimeout(ctx, p.AnswerTimeout())
 		defer cancel()
 		if p.Kube != nil {
-			_ = p.Kube.Look(lookupCtx) // on an error the previous list of pods is used
+			_ = p.Kube.LoadNodes(lookupCtx) // on an error the previous list of pods is used
 		} else if c, _ := t.SavedCluster(); c != nil && p.Local != nil {
 			p.Local = c // a scene may add nodes
 		}

@@ -38,7 +38,7 @@ when its own stops answering. The page then has the rights of your certificate, 
 	noBrowser := cmd.Flags().Bool("no-browser", false, "only print the address")
 	alwaysForward := cmd.Flags().Bool("forward", false, "forward the page even if a browser can reach the cluster")
 	env.RemoteFlags(cmd)
-	cmd.RunE = env.Connected(func(ctx context.Context, p *cli.Cluster, _ []string) error {
+	cmd.RunE = env.RunWithCluster(func(ctx context.Context, p *cli.Cluster, _ []string) error {
 		service, err := findService(ctx, p, p.Endpoints)
 		if err != nil {
 			return err

@@ -246,7 +246,7 @@ func (f *exportCmd) write(ctx context.Context, p *cli.Cluster, r *exportResult, 
 			return f.incompleteError(r, err)
 		}
 		if progress == nil {
-			f.Answered()
+			f.CancelSlowWarning()
 			printer := f.Printer
 			if cli.IsTerminal(out) { // the keys themselves show progress; the format json turns the progress bar off
 				printer.Format = "json"

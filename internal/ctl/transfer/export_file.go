@@ -50,7 +50,7 @@ func isExport(path string) bool {
 		return false
 	}
 	defer func() { _ = file.Close() }()
-	return keyfile.BeginsAsWritten(file)
+	return keyfile.LooksLikeExport(file)
 }
 
 // hasKeys reports whether path is a regular file that may hold a key. In doubt it reports true.

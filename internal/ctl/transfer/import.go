@@ -136,26 +136,26 @@ func Import(env *cli.Env, loadEtcd EtcdLoader) *cobra.Command {
 func (f *importCmd) run(ctx context.Context, p *cli.Cluster, plan *importPlan) error {
 	defer f.WarnIfSlow()()
 	if len(plan.ignoredColumns) > 0 {
-		f.Tell("not imported: %s %q", human.Plural(len(plan.ignoredColumns), "the column", "the columns"),
+		f.Warn("not imported: %s %q", human.Plural(len(plan.ignoredColumns), "the column", "the columns"),
 			plan.ignoredColumns)
 	}
 	if w := plan.warning; w != nil {
-		f.Tell("warning: %s, so they are taken as text; %s", w.Detail, w.Hint)
+		f.Warn("warning: %s, so they are taken as text; %s", w.Detail, w.Hint)
 	}
 	if plan.outsidePrefix > 0 {
-		f.Tell("%s left out: they do not begin with %s", human.Count(plan.outsidePrefix, "key"), human.Quote(f.prefix))
+		f.Warn("%s left out: they do not begin with %s", human.Count(plan.outsidePrefix, "key"), human.Quote(f.prefix))
 	}
 	if plan.leased > 0 {
-		f.Tell("%s left out: the file does not say when their leases end; --leased writes them without a lease",
+		f.Warn("%s left out: the file does not say when their leases end; --leased writes them without a lease",
 			human.Count(plan.leased, "key"))
 	}
 	if plan.keys == 0 {
-		f.Tell("there are no keys to import")
+		f.Warn("there are no keys to import")
 	}
 	w := &importWriter{importCmd: f, cluster: p, plan: plan, startTime: time.Now(),
 		leaseIDs: map[kv.LeaseID]kv.LeaseID{}}
 	err := w.probeLimits(ctx)
-	f.Answered()
+	f.CancelSlowWarning()
 	if err == nil && f.dryRun {
 		return w.compare(ctx)
 	}
@@ -165,11 +165,11 @@ func (f *importCmd) run(ctx context.Context, p *cli.Cluster, plan *importPlan) e
 	if err != nil {
 		return w.stopError(ctx, err)
 	}
-	f.Changed("%s imported", human.Count(plan.keys, "key"))
+	f.RecordChange("%s imported", human.Count(plan.keys, "key"))
 	r := w.result()
 	f.noteResumedKeys(r)
 	if w.expiredKeys > 0 {
-		f.Tell("%s left out: their leases have ended", human.Count(w.expiredKeys, "key"))
+		f.Warn("%s left out: their leases have ended", human.Count(w.expiredKeys, "key"))
 	}
 	return f.Print(r, func(row func(...any)) {
 		row("KEYS", "WRITTEN", "BEFORE", "REVISION", "SECONDS", "KEYS/S")
@@ -179,7 +179,7 @@ func (f *importCmd) run(ctx context.Context, p *cli.Cluster, plan *importPlan) e
 
 func (f *importCmd) noteResumedKeys(r importResult) {
 	if r.Before > 0 {
-		f.Tell("%s had been written by an interrupted run, and were not touched; --anew writes all",
+		f.Warn("%s had been written by an interrupted run, and were not touched; --anew writes all",
 			human.Count(r.Before, "key"))
 	}
 }

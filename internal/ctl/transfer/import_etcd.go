@@ -111,7 +111,7 @@ func (w *importWriter) raiseRevision(ctx context.Context) error {
 		return exit.Errorf(exit.Conflict, "nothing was written; upgrade all nodes, and run paxosctl version --raise"+
 			noRaiseHint, "the cluster's version is too low to raise the revision above etcd's, which is %d", o.revision)
 	case err == nil && w.Format != "json":
-		w.Tell("the store's revision is now %d, above etcd's %d; watches of %q must read again", result.Revision,
+		w.Warn("the store's revision is now %d, above etcd's %d; watches of %q must read again", result.Revision,
 			o.revision, o.prefixes)
 	}
 	return err
@@ -147,7 +147,7 @@ func (w *importWriter) grant(ctx context.Context, id kv.LeaseID) (kv.LeaseID, er
 	}
 	other, err := w.cluster.Grant(ctx, ttl, client.Key(name+"-other"))
 	if err == nil {
-		w.Tell("lease %v exists here, so its keys get the lease %v", id, other.ID)
+		w.Warn("lease %v exists here, so its keys get the lease %v", id, other.ID)
 	}
 	return other.ID, err
 }

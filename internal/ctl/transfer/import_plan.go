@@ -140,7 +140,7 @@ func (f *importCmd) readFile(file *os.File, p *importPlan, yield func(keyfile.En
 	if err != nil {
 		return err
 	}
-	p.format, p.ignoredColumns = r.Format(), r.LeftOut()
+	p.format, p.ignoredColumns = r.Format(), r.UnknownColumns()
 	for {
 		e, err := r.Next()
 		if errors.Is(err, io.EOF) {

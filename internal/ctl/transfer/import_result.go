@@ -37,7 +37,7 @@ func (w *importWriter) stopError(ctx context.Context, err error) error {
 	case errors.As(err, new(*exit.Error)):
 		return err
 	case ctx.Err() != nil:
-		w.Tell("%d of %d keys are written, perhaps some more; %s", done, w.plan.keys, w.resumeHint())
+		w.Warn("%d of %d keys are written, perhaps some more; %s", done, w.plan.keys, w.resumeHint())
 		return exit.ErrInterrupted
 	}
 	code := cli.ExitCode(err)

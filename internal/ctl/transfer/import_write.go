@@ -99,7 +99,7 @@ func (w *importWriter) run(ctx context.Context) error {
 		// The import is done, so do not fail. If the marker was applied after all, repeating the import would write
 		// every key again.
 		progress.Finish()
-		w.Tell("all keys are written, and there is nothing to repeat. "+
+		w.Warn("all keys are written, and there is nothing to repeat. "+
 			"The cluster may not have recorded that the import ended (%s): "+
 			"to write the same keys again within %d hours, use --anew", cli.Sentence(err), resumableHours)
 	}

@@ -80,7 +80,7 @@ func (u *undoRun) compare(ctx context.Context, keys int) (*plan, error) {
 	leases, err := cli.WithinTimeout(ctx, u.Env, func(ctx context.Context) (client.Leases, error) {
 		return u.cluster.Leases(ctx)
 	})
-	if u.Answered(); err != nil {
+	if u.CancelSlowWarning(); err != nil {
 		return nil, err
 	}
 	p := &planner{undoRun: u, leases: map[kv.LeaseID]bool{}, annotations: map[string]client.KV{},

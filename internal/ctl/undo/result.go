@@ -21,10 +21,10 @@ type result struct {
 	SourceTime     time.Time       `json:"source_time,omitzero"`
 	SourceRevision paxos.Number    `json:"source_revision"`
 	Cluster        paxos.ClusterID `json:"cluster,omitzero"`
-	// SeenAt is the revision of the comparison. The undo does not overwrite a key that changed later. Revision is
-	// the revision of the last write, or SeenAt if nothing was written.
-	SeenAt   paxos.Number `json:"compared_at"`
-	Revision paxos.Number `json:"revision"`
+	// ComparedAt is the revision of the comparison. The undo does not overwrite a key that changed later. Revision is
+	// the revision of the last write, or ComparedAt if nothing was written.
+	ComparedAt paxos.Number `json:"compared_at"`
+	Revision   paxos.Number `json:"revision"`
 
 	// These count the keys by how the store compared with the source.
 	Missing      int `json:"missing"`
@@ -35,7 +35,7 @@ type result struct {
 	Written   int `json:"keys"`
 	Conflicts int `json:"changed_meanwhile"`
 	Refused   int `json:"refused,omitempty"`
-	Left      int `json:"left_out"` // the printed notes say why
+	LeftOut   int `json:"left_out"` // the printed notes say why
 	// LeaseEnded counts the missing and different keys whose lease has ended. LeftOut includes them.
 	LeaseEnded int `json:"lease_ended"`
 	// Registrations counts the catalog's instances and nodes that were written. Written does not include them.
@@ -66,7 +66,7 @@ func (u *undoRun) newResult(p *plan, repaired int) *result {
 		SourceTime:     u.source.Time.UTC(),
 		SourceRevision: paxos.Number(u.source.State.Revision()),
 		Cluster:        u.clusterID,
-		SeenAt:         paxos.Number(p.comparedAt),
+		ComparedAt:     paxos.Number(p.comparedAt),
 		Revision:       paxos.Number(p.comparedAt),
 		Missing:        p.count(missing),
 		Different:      p.count(different),
@@ -89,7 +89,7 @@ func (u *undoRun) newResult(p *plan, repaired int) *result {
 
 func (r *result) leaveOut(keys int, why string) {
 	if keys > 0 {
-		r.Left, r.reasons[why] = r.Left+keys, r.reasons[why]+keys
+		r.LeftOut, r.reasons[why] = r.LeftOut+keys, r.reasons[why]+keys
 	}
 }
 
@@ -154,13 +154,13 @@ func (u *undoRun) printPlan(r *result, p *plan, isListed func(keyState) bool) er
 		row(r.heading() + "\n")
 		r.listRows(row, "NOW")
 		row("MISSING", "DIFFERENT", "EQUAL", "CREATED SINCE", "LEFT OUT")
-		row(r.Missing, r.Different, r.Equal, r.CreatedSince, r.Left)
+		row(r.Missing, r.Different, r.Equal, r.CreatedSince, r.LeftOut)
 	})
 }
 
 // report prints what the writer has done. It returns an error if a key was refused, or was changed by another writer.
 func (u *undoRun) report(r *result, p *plan, refusal error) error {
-	u.Changed("%s of %s are written", human.Count(r.Written, "key"), r.Source)
+	u.RecordChange("%s of %s are written", human.Count(r.Written, "key"), r.Source)
 	if r.Registrations > 0 {
 		u.note("restored %s in the catalog of services", human.Count(r.Registrations, "registration"))
 	}
@@ -170,7 +170,7 @@ func (u *undoRun) report(r *result, p *plan, refusal error) error {
 	err := u.Print(r, func(row func(...any)) {
 		r.listRows(row, "WHEN COMPARED")
 		row("WRITTEN", "MISSING", "DIFFERENT", "EQUAL", "CREATED SINCE", "LEFT OUT", "REVISION", "TIME")
-		row(r.Written, r.Missing, r.Different, r.Equal, r.CreatedSince, r.Left, r.Revision,
+		row(r.Written, r.Missing, r.Different, r.Equal, r.CreatedSince, r.LeftOut, r.Revision,
 			time.Duration(r.Millis)*time.Millisecond)
 	})
 	switch {

@@ -172,7 +172,7 @@ func (w *writer) stopError(ctx context.Context, items []*item, err error) error 
 		isOutcomeUnknown = isOutcomeUnknown || it.mayBeApplied && (it.state == missing || it.state == different)
 	}
 	if ctx.Err() != nil {
-		w.Tell("%d of %d keys are written, perhaps some more; %s", done, len(items), repeatHint)
+		w.Warn("%d of %d keys are written, perhaps some more; %s", done, len(items), repeatHint)
 		return exit.ErrInterrupted
 	}
 	code, hint := cli.ExitCode(err), repeatHint+"; paxosctl explain shows what is wrong"

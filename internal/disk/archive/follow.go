@@ -86,8 +86,8 @@ type Follower struct {
 	isComplete bool
 }
 
-// HasAll reports whether, when Run last returned, the archive could restore every write that the follower had seen.
-func (f *Follower) HasAll() bool { return f.isComplete }
+// IsComplete reports whether, when Run last returned, the archive could restore every write that the follower had seen.
+func (f *Follower) IsComplete() bool { return f.isComplete }
 
 // followRun is the state of one call of Follower.Run, which writes one timeline.
 type followRun struct {

@@ -119,14 +119,14 @@ func (in *inspector) repairGaps(ctx context.Context, c Catalog, last File) (repa
 	for _, span := range survey.Spans {
 		end := &last
 		if i := slices.IndexFunc(segments, func(f *File) bool { return f.First > span.Last+1 }); i >= 0 {
-			end = &File{Last: segments[i].First - 1, Time: segments[i].Moment()}
+			end = &File{Last: segments[i].First - 1, Time: segments[i].EffectiveTime()}
 		}
 		if span.Last >= end.Last || in.beyondRepair[span.Last+1] {
 			continue
 		}
 		for _, f := range own { // a damaged file still tells the time of its last slot
 			if f.Last >= end.Last {
-				end = &File{Last: end.Last, Time: minTime(end.Time, f.Moment())}
+				end = &File{Last: end.Last, Time: minTime(end.Time, f.EffectiveTime())}
 			}
 		}
 		files, err := in.fillGap(ctx, span, end)

@@ -79,7 +79,7 @@ func (l *Log) TimeOf(slot paxos.Slot) (_ time.Time, ok bool) {
 	if s := l.current; s != nil && s.First <= slot && slot <= s.Last {
 		return s.Times[slot-s.First], true
 	}
-	return l.previous.Moment(), l.previous.First > 0 && slot == l.previous.Last
+	return l.previous.EffectiveTime(), l.previous.First > 0 && slot == l.previous.Last
 }
 
 // SlotBefore returns the last slot of a span whose time is before a moment. The result is never below the slot of
@@ -87,7 +87,7 @@ func (l *Log) TimeOf(slot paxos.Slot) (_ time.Time, ok bool) {
 func (r Reader) SlotBefore(ctx context.Context, s Span, moment time.Time) (paxos.Slot, error) {
 	last := s.BaseAt(moment).Last
 	for _, f := range s.Segments {
-		if f.Moment().Before(moment) || f.Last <= last {
+		if f.EffectiveTime().Before(moment) || f.Last <= last {
 			last = max(last, f.Last)
 			continue
 		}

@@ -75,7 +75,7 @@ func (in *inspector) findUnneeded(ctx context.Context, s Survey) (unneeded, anch
 // if there is no such segment, or if that segment has no log time, as in release 6.
 func (in *inspector) nowByLogTime(ctx context.Context, files Catalog, now time.Time) (time.Time, error) {
 	files = files.Where(func(f *File) bool { return !f.IsBase && f.Damage == "" })
-	slices.SortFunc(files, func(a, b *File) int { return b.Moment().Compare(a.Moment()) })
+	slices.SortFunc(files, func(a, b *File) int { return b.EffectiveTime().Compare(a.EffectiveTime()) })
 	for _, f := range files {
 		segment, err := in.reader.Check(ctx, f)
 		if errors.As(err, new(*DamageError)) || err == nil && segment.IsMark() && segment.logTime == 0 {
@@ -85,7 +85,7 @@ func (in *inspector) nowByLogTime(ctx context.Context, files Catalog, now time.T
 		}
 		end, err := in.readPage(ctx, math.MaxUint64)
 		passed := time.Duration(max(end.Now, segment.logTime)-segment.logTime) * time.Millisecond
-		return f.Moment().Add(passed).Truncate(time.Second), err
+		return f.EffectiveTime().Add(passed).Truncate(time.Second), err
 	}
 	return now, nil
 }

@@ -148,7 +148,7 @@ func (s *Segment) decodeEntries(identities []age.Identity) error {
 	}
 	for i := range s.Times {
 		if s.IsMistimed() {
-			s.Times[i] = s.Moment()
+			s.Times[i] = s.EffectiveTime()
 		}
 	}
 	return err

@@ -59,7 +59,7 @@ func (h *History) spansOf(files Catalog) (spans []Span) {
 	bases, segments := files.intact()
 	for _, base := range bases {
 		if len(spans) == 0 || base.Last > spans[len(spans)-1].Last {
-			spans = append(spans, Span{History: h, Period: Period{base.Moment(), base.Moment()}, Last: base.Last})
+			spans = append(spans, Span{History: h, Period: Period{base.EffectiveTime(), base.EffectiveTime()}, Last: base.Last})
 		}
 		s := &spans[len(spans)-1]
 		s.Bases = append(s.Bases, base)
@@ -88,13 +88,13 @@ func (s Span) Latest() time.Time {
 	if len(s.Segments) == 0 {
 		return s.To
 	}
-	return maxTime(s.To, s.Segments.lastFile().Moment())
+	return maxTime(s.To, s.Segments.lastFile().EffectiveTime())
 }
 
 // BaseAt returns the newest base that is not after a moment, or else the first.
 func (s Span) BaseAt(moment time.Time) *File {
 	for _, base := range slices.Backward(s.Bases) {
-		if !base.Moment().After(moment) {
+		if !base.EffectiveTime().After(moment) {
 			return base
 		}
 	}
@@ -131,7 +131,7 @@ func (s Survey) Gaps() (gaps []Gap) {
 			furthest = next
 		}
 	}
-	if h := s.Newest(); !s.HasEnd() && h.Ended.After(furthest.To) {
+	if h := s.Newest(); !s.CanRestoreEnd() && h.Ended.After(furthest.To) {
 		gaps = append(gaps, Gap{Period{furthest.To, h.Ended}, h.forksFrom(furthest)})
 	}
 	return gaps
@@ -145,8 +145,8 @@ func (s Survey) Slots() (n paxos.Slot) {
 	return n
 }
 
-// HasEnd reports whether the last known write can be restored.
-func (s Survey) HasEnd() bool {
+// CanRestoreEnd reports whether the last known write can be restored.
+func (s Survey) CanRestoreEnd() bool {
 	return slices.ContainsFunc(s.Spans, func(span Span) bool {
 		return span.History == s.Newest() && span.Last == s.Newest().Files.lastFile().Last
 	})
@@ -156,7 +156,7 @@ func (s Survey) HasEnd() bool {
 // a lower slot.
 func (h *History) forksFrom(earlier Span) bool {
 	first := h.Files[0]
-	return h != earlier.History && first.Moment().After(earlier.To) && (first.isFork() || first.Last < earlier.Last)
+	return h != earlier.History && first.EffectiveTime().After(earlier.To) && (first.isFork() || first.Last < earlier.Last)
 }
 
 // Unneeded returns the files that are not needed to restore any moment from cutoff on, and the anchors: the bases that
@@ -166,7 +166,7 @@ func (s Survey) Unneeded(cutoff time.Time) (unneeded, anchors Catalog) {
 	var newest *File
 	for _, h := range s.Histories {
 		anchor := h.Files.anchor(cutoff)
-		if anchor != nil && (newest == nil || anchor.Moment().After(newest.Moment())) {
+		if anchor != nil && (newest == nil || anchor.EffectiveTime().After(newest.EffectiveTime())) {
 			newest = anchor
 		}
 	}
@@ -176,7 +176,7 @@ func (s Survey) Unneeded(cutoff time.Time) (unneeded, anchors Catalog) {
 	// unneededFilter returns a test for the unneeded files among files, and adds their anchor to anchors. If all files
 	// are older than the newest anchor, all are unneeded.
 	unneededFilter := func(files Catalog) func(*File) bool {
-		if !slices.ContainsFunc(files, func(f *File) bool { return !f.Moment().Before(newest.Moment()) }) {
+		if !slices.ContainsFunc(files, func(f *File) bool { return !f.EffectiveTime().Before(newest.EffectiveTime()) }) {
 			return func(*File) bool { return true }
 		}
 		anchor := files.anchor(cutoff)
@@ -206,7 +206,7 @@ func (s Survey) staleMarks(cutoff time.Time) (stale Catalog) {
 			for i, f := range files[:len(files)-1] {
 				next := files[i+1]
 				if f.IsMark() && next.IsMark() && next.Last == f.Last && next.Damage == "" &&
-					next.Moment().Before(cutoff) {
+					next.EffectiveTime().Before(cutoff) {
 					stale = append(stale, f)
 				}
 			}
@@ -218,7 +218,7 @@ func (s Survey) staleMarks(cutoff time.Time) (stale Catalog) {
 // anchor returns the last intact base that is not after a moment, or nil. The files must be sorted by last slot.
 func (c Catalog) anchor(moment time.Time) *File {
 	for _, f := range slices.Backward(c) {
-		if f.IsBase && f.Damage == "" && !f.isUnverifiable && !f.Moment().After(moment) {
+		if f.IsBase && f.Damage == "" && !f.isUnverifiable && !f.EffectiveTime().After(moment) {
 			return f
 		}
 	}

@@ -82,7 +82,7 @@ func TestUnneededKeepsEveryMomentOfThePeriod(t *testing.T) {
 					describeFiles(c), describeFiles(kept))
 			}
 		}
-		if len(unneeded) > 0 && len(anchors) == 0 || c.Survey(testNow).HasEnd() && !kept.Survey(testNow).HasEnd() {
+		if len(unneeded) > 0 && len(anchors) == 0 || c.Survey(testNow).CanRestoreEnd() && !kept.Survey(testNow).CanRestoreEnd() {
 			t.Fatalf("pruning loses the newest state: files %q, kept %q", describeFiles(c), describeFiles(kept))
 		}
 	}
@@ -131,7 +131,7 @@ func TestTimelinesCombineOnlyWithinOneHistory(t *testing.T) {
 	} {
 		survey := append(first(), c.second...).Survey(testNow)
 		isFork := slices.ContainsFunc(survey.Gaps(), func(g Gap) bool { return g.IsFork })
-		if len(survey.Spans) != c.spans || isFork != c.isFork || !survey.HasEnd() {
+		if len(survey.Spans) != c.spans || isFork != c.isFork || !survey.CanRestoreEnd() {
 			t.Errorf("%s: spans %+v, gaps %+v; want %d spans, fork %v",
 				name, survey.Spans, survey.Gaps(), c.spans, c.isFork)
 		}
@@ -154,9 +154,9 @@ func TestTimesOfAWrongClockAreCorrected(t *testing.T) {
 		survey := c.Survey(testNow)
 		unneeded, _ := survey.Unneeded(timeOf(15))
 		if got := survey.Spans[0].Period; got != (Period{timeOf(5), timeOf(60)}) || len(unneeded) > 0 ||
-			!c[2].Moment().Equal(timeOf(30)) || c[4].IsMistimed() {
+			!c[2].EffectiveTime().Equal(timeOf(30)) || c[4].IsMistimed() {
 			t.Errorf("wrong time %v: period %v, unneeded %q, corrected time %v; want seconds 5 to 60, none, second 30",
-				wrong, got, describeFiles(unneeded), c[2].Moment())
+				wrong, got, describeFiles(unneeded), c[2].EffectiveTime())
 		}
 	}
 }

@@ -103,7 +103,7 @@ func (a *account) authorities() *x509.CertPool {
 func (a *account) refresh(ctx context.Context) error {
 	if last := a.current.Load(); last != nil && !last.CanExpire && time.Since(a.loaded.Load().at) >= rereadAfter {
 		if err := a.load(ctx); err != nil {
-			return withKind(ErrAway, err) // the file may be half written
+			return withKind(ErrUnreachable, err) // the file may be half written
 		}
 	}
 	found, err := a.loaded.Load().Credentials.Retrieve(ctx)
@@ -114,7 +114,7 @@ func (a *account) refresh(ctx context.Context) error {
 	case errors.As(err, new(*processcreds.ProviderError)): // its text may have the program's output
 		return withKind(ErrCredentials, errors.New("the profile's credential_process has failed"))
 	case ctx.Err() != nil, errors.As(err, new(*url.Error)), a.current.Load() != nil:
-		return withKind(ErrAway, fmt.Errorf("getting credentials: %w", err))
+		return withKind(ErrUnreachable, fmt.Errorf("getting credentials: %w", err))
 	}
 	return withKind(ErrCredentials, fmt.Errorf("getting credentials: %w", err))
 }

@@ -60,7 +60,7 @@ func testErrorCauses(t *testing.T, s *seaweed.Server) {
 	}
 	s.Environment(t)
 	s.Stop()
-	if err := list("s3://backups"); !errors.Is(err, backups.ErrAway) {
+	if err := list("s3://backups"); !errors.Is(err, backups.ErrUnreachable) {
 		t.Errorf("List on a stopped server = %v, want it reported as unreachable", err)
 	}
 }

@@ -71,7 +71,7 @@ func CheckEnds(ctx context.Context, p Place, name string) error {
 		}
 		return nil
 	}
-	_, _, err = snapshot.Ends(f, f.Size, name)
+	_, _, err = snapshot.ReadEnds(f, f.Size, name)
 	return err
 }
 
@@ -100,5 +100,5 @@ func IsFileSpecific(ctx context.Context, p Place, err error) bool {
 		errors.Is(err, errNoBucket) {
 		return false
 	}
-	return !errors.Is(err, ErrAway) || p.Answers(ctx)
+	return !errors.Is(err, ErrUnreachable) || p.Answers(ctx)
 }

@@ -143,15 +143,15 @@ func TestFailedRequestReturnsItsCause(t *testing.T) {
 		}
 	}
 	for want, fault := range map[error]mockbucket.Fault{
-		backups.ErrAway:    mockbucket.Disconnect,
-		backups.ErrExpired: refusing(http.StatusBadRequest, "ExpiredToken"),
-		backups.ErrRefused: refusing(http.StatusForbidden, "AccessDenied"),
+		backups.ErrUnreachable: mockbucket.Disconnect,
+		backups.ErrExpired:     refusing(http.StatusBadRequest, "ExpiredToken"),
+		backups.ErrRefused:     refusing(http.StatusForbidden, "AccessDenied"),
 	} {
 		withMock(t, func(t *testing.T, m mockPlace) {
 			m.SetFault(fault)
 			begun := time.Now()
 			_, err := m.Open(t.Context(), "name")
-			if took := time.Since(begun); !errors.Is(err, want) || took > backups.Patience+time.Minute ||
+			if took := time.Since(begun); !errors.Is(err, want) || took > backups.RetryPeriod+time.Minute ||
 				errors.Is(err, backups.ErrRefused) != (took == 0) {
 				t.Errorf("Open = %v after %v, want %v, and no retries only for a refusal", err, took, want)
 			}

@@ -70,8 +70,8 @@ var (
 	ErrCredentials = errors.New("no credentials")
 	// ErrExpired means that the credentials were valid, but are not any more.
 	ErrExpired = errors.New("expired")
-	// ErrAway means that the place did not answer, or reported a temporary failure.
-	ErrAway = errors.New("not reachable")
+	// ErrUnreachable means that the place did not answer, or reported a temporary failure.
+	ErrUnreachable = errors.New("not reachable")
 )
 
 // withKind returns an error that has the text of err, and also matches kind.

@@ -24,12 +24,12 @@ type Backup struct {
 	// Damage is the defect that was found, or nil. Only the header and the trailer are checked: the rest was verified
 	// when the file was stored.
 	Damage error
-	// Unread says why the file cannot be read, for example because it is in cold storage.
-	Unread error
+	// ReadError says why the file cannot be read, for example because it is in cold storage.
+	ReadError error
 }
 
 // IsGood reports whether Inspect has found nothing wrong.
-func (b *Backup) IsGood() bool { return b.Damage == nil && b.Unread == nil }
+func (b *Backup) IsGood() bool { return b.Damage == nil && b.ReadError == nil }
 
 // Backups returns a cluster's backups in a place, oldest first. The zero cluster selects all clusters. Files with other
 // names are left out.
@@ -103,7 +103,7 @@ func ParseBackups(entries []Entry) (list []Backup) {
 func (b *Backup) Inspect(ctx context.Context, p Place) error {
 	err := b.readEnds(ctx, p)
 	if !errors.Is(err, fs.ErrNotExist) && IsFileSpecific(ctx, p, err) {
-		b.Unread, err = err, nil
+		b.ReadError, err = err, nil
 	}
 	if b.Unverified && b.Damage == nil {
 		b.Damage = errors.New("not verified: it was stored, but not read back")
@@ -120,7 +120,7 @@ func (b *Backup) readEnds(ctx context.Context, p Place) error {
 	if strings.HasSuffix(b.Name, EncryptedSuffix) {
 		return b.readEncrypted(f)
 	}
-	h, _, err := snapshot.Ends(f, f.Size, p.Address(b.Name))
+	h, _, err := snapshot.ReadEnds(f, f.Size, p.Address(b.Name))
 	switch {
 	case errors.As(err, new(*snapshot.DamageError)), errors.As(err, new(*snapshot.UnknownError)):
 		b.Damage = err

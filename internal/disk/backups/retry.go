@@ -19,8 +19,8 @@ import (
 )
 
 const (
-	// Patience is how long a request to a bucket is repeated, unless S3.Timeout is set.
-	Patience = 5 * time.Minute
+	// RetryPeriod is how long a request to a bucket is repeated, unless S3.Timeout is set.
+	RetryPeriod = 5 * time.Minute
 	// requestTimeout limits one try, because a dead connection reports no error.
 	requestTimeout = 2 * time.Minute
 	// completionTimeout limits one try to complete an upload, for which Amazon documents several minutes.
@@ -61,7 +61,7 @@ func (b *bucket) retry(ctx context.Context, limit time.Duration, request func(co
 		case ctx.Err() != nil:
 			return fmt.Errorf("aborted: %w; %v", context.Cause(ctx), err)
 		case !b.isTransient(err), !b.hasAnswered.Load() && tries == firstContactTries, wait.timeLeft() <= pause,
-			b.Timeout == 0 && time.Since(failingSince) >= max(Patience, limit):
+			b.Timeout == 0 && time.Since(failingSince) >= max(RetryPeriod, limit):
 			return err
 		}
 		sleep.For(ctx, pause)
@@ -137,7 +137,7 @@ func (w *requestWait) timeLeft() time.Duration {
 // isTransient reports whether a later try may succeed. Expired credentials may be renewed in their file, but not in
 // environment variables.
 func (b *bucket) isTransient(err error) bool {
-	return errors.Is(err, ErrAway) || errors.Is(err, ErrExpired) && !SecretsAreVariables()
+	return errors.Is(err, ErrUnreachable) || errors.Is(err, ErrExpired) && !SecretsAreVariables()
 }
 
 // translateError translates an error of the store into an error of this package.
@@ -149,7 +149,7 @@ func (b *bucket) translateError(err error) error {
 		return withKind(ErrCredentials,
 			fmt.Errorf("%w; to trust a private authority, name its file in AWS_CA_BUNDLE", err))
 	} else if !isResponse {
-		return withKind(ErrAway, err)
+		return withKind(ErrUnreachable, err)
 	}
 	described := fmt.Errorf("the bucket %s: %s (%s)", b.name, strings.TrimSuffix(response.Message, "."), response.Code)
 	switch status, code := response.StatusCode, response.Code; {
@@ -166,7 +166,7 @@ func (b *bucket) translateError(err error) error {
 	// The completion of a multipart upload reports its errors with the status 200.
 	case status >= 500, status < 300, status == http.StatusRequestTimeout, status == http.StatusTooManyRequests,
 		code == "RequestTimeout", code == "IncompleteBody", code == "BadDigest", code == "SlowDown":
-		return withKind(ErrAway, described)
+		return withKind(ErrUnreachable, described)
 	}
 	return withKind(ErrRefused, described)
 }

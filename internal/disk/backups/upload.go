@@ -142,7 +142,7 @@ func (u *bucketUpload) finalize(limit time.Duration, request func(context.Contex
 	return u.bucket.retry(u.ctx, limit, func(ctx context.Context) error {
 		if tries++; tries > 1 {
 			_, err := u.bucket.StatObject(ctx, u.bucket.name, u.key, minio.StatObjectOptions{})
-			if err == nil || errors.Is(u.bucket.translateError(err), ErrAway) {
+			if err == nil || errors.Is(u.bucket.translateError(err), ErrUnreachable) {
 				return err
 			}
 		}

@@ -55,7 +55,7 @@ func (r *reader) readAppendix(record []byte) (err error) {
 	if !r.hasChecksum() {
 		return &DamageError{Cut: true, Reason: fmt.Sprintf("the file ends at byte %d", r.Bytes)}
 	}
-	if r.Whole = true; !a.Confirmed {
+	if r.HasFullState = true; !a.Confirmed {
 		r.note("the snapshot was taken without a quorum, so the last writes may be missing")
 	}
 	r.importer, err = kv.ResumeImport(io.NewSectionReader(r.file, r.tx.Size(), a.Bytes))

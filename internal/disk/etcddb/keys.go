@@ -101,7 +101,7 @@ func (r *reader) readAlarms() error {
 		var a pb.AlarmMember
 		err := proto.Unmarshal(key, &a)
 		if a.Alarm == pb.AlarmType_CORRUPT {
-			r.Misfits = append(r.Misfits, fmt.Sprintf("the alarm CORRUPT of etcd's member %x: "+
+			r.Unimportable = append(r.Unimportable, fmt.Sprintf("the alarm CORRUPT of etcd's member %x: "+
 				"run etcdctl alarm disarm, and take the snapshot from another member", a.MemberID))
 		}
 		return err

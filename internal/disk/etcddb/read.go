@@ -21,12 +21,12 @@ import (
 
 // Database is the content of an etcd database file.
 type Database struct {
-	State  *kv.View     // at etcd's revision, without what cannot be imported
-	Digest paxos.Digest // hash of the file without its checksum
-	Bytes  int64        // size of the file
-	Whole  bool         // the file holds the complete state of one of this store's clusters
-	// Misfits has one sentence for each user, role or alarm that this store cannot import.
-	Misfits []string
+	State        *kv.View     // at etcd's revision, without what cannot be imported
+	Digest       paxos.Digest // hash of the file without its checksum
+	Bytes        int64        // size of the file
+	HasFullState bool         // the file holds the complete state of one of this store's clusters
+	// Unimportable has one sentence for each user, role or alarm that this store cannot import.
+	Unimportable []string
 	// Notes say what the import had to change, and what the file may lack.
 	Notes []string
 }

@@ -150,9 +150,9 @@ func TestReadReportsChangesAndUnimportableRecords(t *testing.T) {
 			t.Errorf("no note says %q: %q", want, db.Notes)
 		}
 	}
-	if all := strings.Join(db.Misfits, "\n"); len(db.Misfits) != 2 || !strings.Contains(all, `user "system:ann"`) ||
+	if all := strings.Join(db.Unimportable, "\n"); len(db.Unimportable) != 2 || !strings.Contains(all, `user "system:ann"`) ||
 		!strings.Contains(all, "CORRUPT") {
-		t.Errorf("records that cannot be imported = %q, want the user system:ann and the alarm", db.Misfits)
+		t.Errorf("records that cannot be imported = %q, want the user system:ann and the alarm", db.Unimportable)
 	}
 	users := db.State.Users()
 	list, _ := users.PermissionsOf("r")

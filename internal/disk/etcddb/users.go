@@ -40,7 +40,7 @@ func (r *reader) readUsers() error {
 func (r *reader) changeUsers(subject string, commands ...any) {
 	for _, command := range commands {
 		if err := r.importer.ChangeUsers(command); err != nil {
-			r.Misfits = append(r.Misfits, fmt.Sprintf("%s: %v", subject, err))
+			r.Unimportable = append(r.Unimportable, fmt.Sprintf("%s: %v", subject, err))
 			return
 		}
 	}

@@ -40,7 +40,7 @@ func TestScanFindsDamageAndATwinRepairsIt(t *testing.T) {
 			for range l.shelf.Stats().Packs {
 				testutil.Must(t, l.shelf.Scan(func(int64) error { return nil }))
 			}
-			if l.checkState(); !l.shelf.Stats().Untidy {
+			if l.checkState(); !l.shelf.Stats().NeedsSave {
 				t.Fatalf("%s in a %s is not noticed", name, suffix)
 			}
 			saved := l.save()
@@ -120,7 +120,7 @@ func TestLostValueFailsOnlyItsOwnReads(t *testing.T) {
 			t.Fatalf("Lost = %v, want one value", l.shelf.Lost())
 		}
 		l.save()
-		if l.start(); l.shelf.Stats().Flaws == 0 {
+		if l.start(); l.shelf.Stats().DamagedPacks == 0 {
 			t.Fatal("the damage is not known after a restart")
 		}
 	}
@@ -192,7 +192,7 @@ func TestDamagedPackIsRemovedSoonAfterItsRewrite(t *testing.T) {
 	for range l.shelf.Stats().Packs {
 		testutil.Must(t, l.shelf.Scan(func(int64) error { return nil }))
 	}
-	for saves := 0; l.shelf.Stats().Untidy; saves++ {
+	for saves := 0; l.shelf.Stats().NeedsSave; saves++ {
 		if saves == 8 {
 			t.Fatal("the shelf still asks for a save after 8 saves")
 		}

@@ -195,7 +195,7 @@ func TestParsersSurviveGarbledRootsNotesAndHeads(t *testing.T) {
 		_, _ = out.Flush()
 		payload.Write(maybeGarble(3, validBody))
 		var got []string
-		testutil.WantLittleMemory(t, "a root", len(pack), func() { got, err = loadValues(disk, &payload) })
+		testutil.CheckAllocationBound(t, "a root", len(pack), func() { got, err = loadValues(disk, &payload) })
 		if seed == 0 {
 			testutil.Must(t, err)
 			want = got

@@ -119,7 +119,7 @@ func TestSpaceIsFreedAndOldViewsStayReadable(t *testing.T) {
 	l.apply(txn(kv.Op{Delete: &kv.Delete{Span: kv.Prefix("k")}}))
 	l.put(0)
 	l.apply(kv.Compact{Revision: l.Revision()})
-	for saves := 0; saves == 0 || l.shelf.Stats().Untidy; saves++ {
+	for saves := 0; saves == 0 || l.shelf.Stats().NeedsSave; saves++ {
 		if l.save(); saves == 3 {
 			t.Fatalf("the shelf still asks for a save after 4 saves: %+v", l.shelf.Stats())
 		}

@@ -156,18 +156,18 @@ func (s *Shelf) Tidy(needed []snapshot.File) error {
 
 // Stats describe a shelf.
 type Stats struct {
-	Packs     int   // number of packs in the newest root
-	Copies    int   // how many copies each pack should have
-	KeptBytes int64 // approximate size of the kept changes, for one copy
-	DiskBytes int64 // size of all packs and twins
-	Flaws     int64 // packs that were found damaged since the start
-	Repairs   int64 // values that were repaired since the start
-	Lost      int   // values that could not be repaired
-	Files     int64 // approximate number of open files
-	Removed   int64 // files that were removed since the start
-	Short     bool  // disk space was short at the last save
-	// Untidy means that a save would free space or repair a pack, even if the state has not changed.
-	Untidy bool
+	Packs        int   // number of packs in the newest root
+	Copies       int   // how many copies each pack should have
+	KeptBytes    int64 // approximate size of the kept changes, for one copy
+	DiskBytes    int64 // size of all packs and twins
+	DamagedPacks int64 // packs that were found damaged since the start
+	Repairs      int64 // values that were repaired since the start
+	Lost         int   // values that could not be repaired
+	Files        int64 // approximate number of open files
+	Removed      int64 // files that were removed since the start
+	LowOnSpace   bool  // disk space was short at the last save
+	// NeedsSave means that a save would free space or repair a pack, even if the state has not changed.
+	NeedsSave bool
 	// NeedsRepair means that a save would repair a pack. It implies the field above.
 	NeedsRepair bool
 }
@@ -177,8 +177,8 @@ func (s *Shelf) Stats() Stats {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	stats := s.stats
-	stats.Flaws, stats.Removed, stats.NeedsRepair = s.damageCount.Load(), s.removed.Load(), s.needsRepair.Load()
-	stats.Untidy = stats.NeedsRepair || s.hasGarbage.Load()
+	stats.DamagedPacks, stats.Removed, stats.NeedsRepair = s.damageCount.Load(), s.removed.Load(), s.needsRepair.Load()
+	stats.NeedsSave = stats.NeedsRepair || s.hasGarbage.Load()
 	s.repairs.mu.Lock()
 	defer s.repairs.mu.Unlock()
 	stats.Repairs, stats.Lost = s.repairs.count, s.repairs.lost
@@ -191,7 +191,7 @@ func (s *Shelf) DiskBytes() int64 { return s.Stats().DiskBytes }
 // updateStats recomputes the statistics, and whether a save would free space or repair a pack.
 func (s *Shelf) updateStats() {
 	all, kept := s.savedPlan.sizes()
-	stats := Stats{Packs: len(s.savedPlan.usage), Copies: s.copies, KeptBytes: kept, Short: s.pressure == highPressure}
+	stats := Stats{Packs: len(s.savedPlan.usage), Copies: s.copies, KeptBytes: kept, LowOnSpace: s.pressure == highPressure}
 	stats.Files = int64(s.copies * len(s.retired))
 	s.hasGarbage.Store(s.isWasteful(all, kept) || s.isAuditDue())
 	s.needsRepair.Store(false)

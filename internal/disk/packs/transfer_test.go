@@ -87,7 +87,7 @@ func (d *download) checkDurable() {
 	for range to.shelf.Stats().Packs {
 		testutil.Must(to.t, to.shelf.Scan(func(int64) error { return nil }))
 	}
-	if to.checkState(); to.shelf.Stats().Flaws > 0 || len(to.files(".twin")) != len(to.files(".pack")) {
+	if to.checkState(); to.shelf.Stats().DamagedPacks > 0 || len(to.files(".twin")) != len(to.files(".pack")) {
 		to.t.Fatalf("Stats = %+v, files %v; want no damage, and a twin for each pack",
 			to.shelf.Stats(), to.disk.Files())
 	}
@@ -153,7 +153,7 @@ func TestTransferFromADamagedSource(t *testing.T) {
 		d := newDownload(newFilledLearner(t, 40))
 		pack, twin := d.from.files(".pack")[1], d.from.files(".twin")[1]
 		corrupt(d.from, pack)
-		if d.finish(); d.from.shelf.Stats().Flaws != 1 {
+		if d.finish(); d.from.shelf.Stats().DamagedPacks != 1 {
 			t.Fatalf("the source does not notice %s", name)
 		}
 		corrupt(d.from, twin)

@@ -155,7 +155,7 @@ func (r *Result) dropLost(view *kv.View, skipLost bool) error {
 	if r.Skipped = slices.Compact(slices.Sorted(slices.Values(r.Skipped))); len(r.Skipped) > 0 && !skipLost {
 		return &LostError{Keys: r.Skipped}
 	}
-	r.State = view.Without(r.Skipped)
+	r.State = view.WithoutKeys(r.Skipped)
 	r.Digest = sha256.Sum256(append(r.Digest[:], "without "+QuoteKeys(r.Skipped)...))
 	return nil
 }

@@ -206,5 +206,5 @@ func (p *Plan) Entries() int {
 	return int(p.Last - p.Steps[0].First + 1)
 }
 
-// IsOlder reports whether a source proves that the result lacks chosen slots.
-func (p *Plan) IsOlder() bool { return p.Last < p.Reached }
+// LacksChosenSlots reports whether a source proves that the result lacks chosen slots.
+func (p *Plan) LacksChosenSlots() bool { return p.Last < p.Reached }

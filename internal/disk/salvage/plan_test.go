@@ -45,7 +45,7 @@ func summarizePlan(holdings []Holding, o Options) string {
 	for _, s := range p.Steps {
 		text += fmt.Sprintf(" %s:%d-%d", holdings[s.Source].Name, s.First, s.Last)
 	}
-	if p.IsOlder() {
+	if p.LacksChosenSlots() {
 		text += " older"
 	}
 	return text

@@ -84,7 +84,7 @@ func (r *replay) applyPart(before *kv.View, entry paxos.Entry) (err error) {
 		part := paxos.Entry{Slot: entry.Slot, Ballot: entry.Ballot, Value: kv.FirstCommands(entry.Value, n)}
 		err = errors.Join(err, r.machine.Restore(before), r.result.apply(r.machine, part, r.SkipLost))
 	}
-	allowed := sort.Search(paxos.Counting(kv.Commands).Of(entry.Value.Commands...), func(n int) bool {
+	allowed := sort.Search(paxos.Counting(kv.CountCommands).Of(entry.Value.Commands...), func(n int) bool {
 		applyFirst(n + 1)
 		return r.machine.Revision() > r.Revision
 	})

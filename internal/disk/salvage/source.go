@@ -87,8 +87,8 @@ func (h *Holding) AddVote(slot paxos.Slot, ballot paxos.Ballot, value *paxos.Val
 	h.Votes = append(h.Votes, Run{slot, slot, ballot, value.Author})
 }
 
-// Describe sets Base, History and Replaces from the header of a state whose next slot is next.
-func (h *Holding) Describe(next paxos.Slot, members paxos.Members, eras []paxos.Era) {
+// SetFromHeader sets Base, History and Replaces from the header of a state whose next slot is next.
+func (h *Holding) SetFromHeader(next paxos.Slot, members paxos.Members, eras []paxos.Era) {
 	h.Base, h.History = next-1, &paxos.History{Next: next, Eras: eras}
 	if c := members.Configuration; c != nil {
 		h.Replaces = c.Instead
@@ -102,11 +102,11 @@ func (h *Holding) hasBase() bool { return h.Base > 0 && h.Damage == "" }
 
 func (h *Holding) isBlank() bool { return h.Base == 0 && h.Chosen == 0 && len(h.Votes) == 0 }
 
-// OfBase returns the source of a state that is loaded already.
-func OfBase(name string, cluster paxos.ClusterID, base *Base) *Source {
+// SourceFromBase returns the source of a state that is loaded already.
+func SourceFromBase(name string, cluster paxos.ClusterID, base *Base) *Source {
 	s := &Source{Holding: Holding{Name: name, Cluster: cluster, Base: base.State.Applied() - 1}, base: base}
 	if view, ok := base.State.(*kv.View); ok {
-		s.Describe(view.Applied(), view.Members(), view.Eras())
+		s.SetFromHeader(view.Applied(), view.Members(), view.Eras())
 		s.Offer = func(_ context.Context, holes *Holes) error {
 			for c := range view.Changes() {
 				if err := holes.offerChange(c); err != nil {

@@ -31,7 +31,7 @@ func (fileSet *Files) readState(f *file) *Source {
 	s := &savedState{files: fileSet, file: f}
 	s.Holding = Holding{Name: f.Name(), Optional: f.isAside, Saved: f.modified}
 	s.Load, s.Offer = s.loadSnapshot, s.offerSnapshotValues
-	header, _, err := snapshot.Ends(f, f.size, f.Name())
+	header, _, err := snapshot.ReadEnds(f, f.size, f.Name())
 	slot, _ := strconv.ParseUint(f.stem, 16, 64) // the name has the slot, even if the file is damaged
 	s.Cluster, s.Base = header.Cluster, max(header.Slot, paxos.Slot(slot))
 	head := make([]byte, snapshot.RootHeadBytes)
@@ -80,13 +80,13 @@ func (s *savedState) readHeader(r io.Reader) error {
 		s.files.HasOwnState, s.Offer = true, nil
 		h, _, err := custom.ReadHeader(in)
 		if err == nil {
-			s.Describe(h.Applied, h.Members, h.Eras)
+			s.SetFromHeader(h.Applied, h.Members, h.Eras)
 		}
 		return err
 	}
 	view, err := kv.ReadHeader(in)
 	if err == nil {
-		s.Describe(view.Applied(), view.Members(), view.Eras())
+		s.SetFromHeader(view.Applied(), view.Members(), view.Eras())
 	}
 	return err
 }

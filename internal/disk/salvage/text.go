@@ -63,7 +63,7 @@ func (p *Plan) Result() string {
 
 // Warnings returns a line for each sign that the result lacks writes.
 func (p *Plan) Warnings(now time.Time) (lines []string) {
-	if p.IsOlder() {
+	if p.LacksChosenSlots() {
 		lines = append(lines, p.Shortfall())
 	}
 	switch {

@@ -14,7 +14,7 @@ func TestEndsDetectsTruncation(t *testing.T) {
 	for _, size := range []int{0, 3000} {
 		whole, digest := encodeSnapshot(t, stateAt(7, size))
 		readEnds := func(b []byte) (snapshot.Header, error) {
-			h, d, err := snapshot.Ends(bytes.NewReader(b), int64(len(b)), "file")
+			h, d, err := snapshot.ReadEnds(bytes.NewReader(b), int64(len(b)), "file")
 			if err == nil && d != digest {
 				t.Errorf("digest = %x, want %x", d, digest)
 			}

@@ -79,7 +79,7 @@ func FuzzContainer(f *testing.F) {
 	add(longer)
 	f.Fuzz(func(t *testing.T, content []byte, fixChecksums bool) {
 		if fixChecksums {
-			content = snapshot.Sealed(content)
+			content = snapshot.WithValidChecksums(content)
 		}
 		disk := memfs.NewWith(dataDir)
 		const name = dataDir + "/0000000000000007.snapshot"

@@ -27,7 +27,7 @@ func TestMain(m *testing.M) {
 		}
 		os.Exit(0)
 	}
-	testutil.CollectRarely()
+	testutil.ReduceGCFrequency()
 	goleak.VerifyTestMain(m)
 }
 

@@ -219,7 +219,7 @@ func (k *Keeper) verifyFile(name string, slot paxos.Slot, decode bool) (w keptFi
 	if err := wal.Forget(file); err != nil { // verify the disk, not the page cache
 		return w, nil, err
 	}
-	h, digest, err := Ends(file, w.size, path)
+	h, digest, err := ReadEnds(file, w.size, path)
 	switch {
 	case err != nil:
 		return w, nil, cmp.Or(firstDamage(file, path), err)
@@ -342,7 +342,7 @@ func Exists(fsys wal.FS, dir string) (bool, error) {
 	return slices.ContainsFunc(names, func(name string) bool { return slotOfName(name) != 0 }), err
 }
 
-// Endings returns the suffixes of the files that Open loads or resumes.
-func Endings() []string {
+// FileSuffixes returns the suffixes of the files that Open loads or resumes.
+func FileSuffixes() []string {
 	return []string{snapshotSuffix, rootSuffix, FileSuffix, TwinSuffix, PartSuffix, incomingSuffix}
 }

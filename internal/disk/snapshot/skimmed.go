@@ -20,7 +20,7 @@ type Skimmed interface {
 
 func (k *Keeper) setSource(state paxos.State, name string) {
 	if s, ok := state.(Skimmed); ok {
-		s.SetSource(NewSingle(k.opts.FS, k.path(name)).Read)
+		s.SetSource(NewChecksummedFile(k.opts.FS, k.path(name)).Read)
 	}
 }
 
@@ -67,17 +67,17 @@ func writeFile(fsys wal.FS, path string, write func(*syncedFile) error) error {
 	return cmp.Or(write(&syncedFile{file: file, syncEvery: syncBytes}), file.Sync(), file.Close())
 }
 
-// Single is a standalone file with any payload. It has the format of snapshots, and so their checksums.
-type Single struct {
+// ChecksummedFile is a standalone file with any payload. It has the format of snapshots, and so their checksums.
+type ChecksummedFile struct {
 	fs   wal.FS
 	path string
 }
 
-// NewSingle returns the Single at a path. It does not access the disk.
-func NewSingle(fsys wal.FS, path string) Single { return Single{fsys, path} }
+// NewChecksummedFile returns the Single at a path. It does not access the disk.
+func NewChecksummedFile(fsys wal.FS, path string) ChecksummedFile { return ChecksummedFile{fsys, path} }
 
 // Exists reports whether the file was written.
-func (s Single) Exists() (bool, error) {
+func (s ChecksummedFile) Exists() (bool, error) {
 	file, err := s.fs.Open(s.path)
 	if errors.Is(err, fs.ErrNotExist) {
 		return false, nil
@@ -88,7 +88,7 @@ func (s Single) Exists() (bool, error) {
 }
 
 // Write replaces the file, atomically and durably.
-func (s Single) Write(write func(io.Writer) error) error {
+func (s ChecksummedFile) Write(write func(io.Writer) error) error {
 	err := writeFile(s.fs, s.path+".tmp", func(to *syncedFile) error {
 		_, err := Write(to, Header{}, writeFunc(write))
 		return err
@@ -105,7 +105,7 @@ func (f writeFunc) WriteTo(w io.Writer) (int64, error) { return 0, f(w) }
 
 // Read passes the payload to read. It verifies each chunk's checksum first, and returns any damage even if read ignores
 // the error.
-func (s Single) Read(read func(io.Reader) error) error {
+func (s ChecksummedFile) Read(read func(io.Reader) error) error {
 	file, err := s.fs.Open(s.path)
 	if err != nil {
 		return err

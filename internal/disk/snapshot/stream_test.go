@@ -75,8 +75,8 @@ func TestLoadDistinguishesUnknownVersionFromDamage(t *testing.T) {
 	for what, content := range map[string][]byte{
 		"a file of another version":  snapshot.WithVersion(whole, 2),
 		"a state of another version": unreadable,
-		"a state of another slot":    snapshot.Sealed(other),
-		"bytes after the state":      snapshot.Sealed(append(bytes.Clone(whole[:64]), chunkOf(8, 0, 1)...)),
+		"a state of another slot":    snapshot.WithValidChecksums(other),
+		"bytes after the state":      snapshot.WithValidChecksums(append(bytes.Clone(whole[:64]), chunkOf(8, 0, 1)...)),
 	} {
 		var unknown *snapshot.UnknownError
 		_, state, _, err := snapshot.Load(bytes.NewReader(content), "file", readTestState)

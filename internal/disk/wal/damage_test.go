@@ -23,7 +23,7 @@ import (
 //   - If sectors of an earlier batch are unwritten, the journal is refused.
 type damageCase struct {
 	image       dirImage
-	stored      wal.Stored
+	stored      wal.StoredIdentity
 	want        []string // the records of all batches
 	lastRecords int      // how many of them are in the last batch
 	lastFrom    int      // the last batch's first sector in segment 2
@@ -35,7 +35,7 @@ const identityFileName = "identity"
 func newDamageCase(t *testing.T) damageCase {
 	t.Helper()
 	disk := memfs.NewWith(dataDir)
-	c := damageCase{stored: wal.Stored{Format: 1, Starts: 1 << 60, Identity: paxos.Identity{
+	c := damageCase{stored: wal.StoredIdentity{Format: 1, Starts: 1 << 60, Identity: paxos.Identity{
 		Standing: paxos.Member, Cluster: testBinding.Cluster, Node: "acceptor1", Store: testBinding.Store,
 		Config: paxos.Seeds{Acceptors: []paxos.NodeID{"acceptor1"}},
 		Stores: []paxos.StoreOf{{Acceptor: "acceptor1", Store: testBinding.Store}},

@@ -97,7 +97,7 @@ func TestRestartOnFullDiskRemovesTemporaryFiles(t *testing.T) {
 		}
 		return nil
 	})
-	testutil.Must(t, wal.Restart(disk, dataDir, wal.Stored{Starts: 3}))
+	testutil.Must(t, wal.WriteIdentityAtStart(disk, dataDir, wal.StoredIdentity{Starts: 3}))
 	if files := disk.Files(); before != 1 || len(files) != 1 || filepath.Base(files[0]) != "identity" {
 		t.Errorf("%d files before, %q after; want the spare file replaced by the identity", before, files)
 	}

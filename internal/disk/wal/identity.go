@@ -23,8 +23,8 @@ const (
 	maxIdentityBytes = 1 << 20
 )
 
-// Stored is the content of the identity file, which says to which node and cluster a data directory belongs.
-type Stored struct {
+// StoredIdentity is the content of the identity file, which says to which node and cluster a data directory belongs.
+type StoredIdentity struct {
 	// Format is the file's version; WriteIdentity sets it.
 	Format uint32 `json:"format"`
 	// Starts counts the node's starts with this disk. If the count goes back, the disk was copied or restored.
@@ -39,7 +39,7 @@ type Stored struct {
 const versionSuffix = " in a cluster of version %d, which needs release %[1]d or a later one"
 
 // withVersionSuffix returns the identity as it is written to the file.
-func (s Stored) withVersionSuffix() Stored {
+func (s StoredIdentity) withVersionSuffix() StoredIdentity {
 	if s.Version > paxos.FirstVersion {
 		s.Node += paxos.NodeID(fmt.Sprintf(versionSuffix, s.Version))
 	}
@@ -47,7 +47,7 @@ func (s Stored) withVersionSuffix() Stored {
 }
 
 // withoutVersionSuffix is the inverse of withVersionSuffix.
-func (s Stored) withoutVersionSuffix() Stored {
+func (s StoredIdentity) withoutVersionSuffix() StoredIdentity {
 	node, rest, found := strings.Cut(string(s.Node), " ")
 	if found {
 		_, _ = fmt.Sscanf(rest, "in a cluster of version %d,", &s.Version)
@@ -59,32 +59,32 @@ func (s Stored) withoutVersionSuffix() Stored {
 // ReadIdentity reads the identity file in dir; found is false if there is none. It returns a *DamageError if the file
 // is not exactly as it was written, and a *paxos.NewerError if the file needs a newer release. When ReadIdentity
 // returns an identity, the file and its name are durable.
-func ReadIdentity(fsys FS, dir string) (s Stored, found bool, err error) {
+func ReadIdentity(fsys FS, dir string) (s StoredIdentity, found bool, err error) {
 	name := filepath.Join(dir, identityName)
 	text, err := ReadFile(fsys, name)
 	if errors.Is(err, fs.ErrNotExist) {
-		return Stored{}, false, nil
+		return StoredIdentity{}, false, nil
 	}
 	if err != nil {
-		return Stored{}, false, err
+		return StoredIdentity{}, false, err
 	}
 	s, reason := decodeIdentity(text)
 	if reason != "" {
-		return Stored{}, false, damage(name, 0, "%s", reason)
+		return StoredIdentity{}, false, damage(name, 0, "%s", reason)
 	}
 	if s.Format > IdentityFormat || s.Version > paxos.Reads { // the newest version that this release reads
-		return Stored{}, false, &paxos.NewerError{What: "the data in " + dir, Version: s.Version}
+		return StoredIdentity{}, false, &paxos.NewerError{What: "the data in " + dir, Version: s.Version}
 	}
 	// The process that renamed the file may have died before it synced the directory.
 	if err := fsys.SyncDir(dir); err != nil {
-		return Stored{}, false, err
+		return StoredIdentity{}, false, err
 	}
 	return s, true, nil
 }
 
 // WriteIdentity replaces the identity in dir atomically: a crash leaves the old or the new identity. If it returns nil,
 // the new identity is durable. After an error either identity may be on disk, and the caller must exit.
-func WriteIdentity(fsys FS, dir string, s Stored) error {
+func WriteIdentity(fsys FS, dir string, s StoredIdentity) error {
 	s.Format = formatOf(&s.Identity)
 	text, err := encodeIdentity(s)
 	if err != nil {
@@ -112,7 +112,7 @@ func WriteFile(fsys FS, name string, text []byte) error {
 }
 
 // encodeIdentity returns indented JSON, followed by a line with the CRC32C of that JSON.
-func encodeIdentity(s Stored) ([]byte, error) {
+func encodeIdentity(s StoredIdentity) ([]byte, error) {
 	text, err := json.MarshalIndent(s.withVersionSuffix(), "", "  ")
 	if err != nil {
 		return nil, err
@@ -127,7 +127,7 @@ func sumLine(text []byte) []byte {
 
 // decodeIdentity returns the identity, or the reason why text is invalid. It accepts only the exact bytes that
 // encodeIdentity produces. For a file from a newer release, only Format or Version of the result is meaningful.
-func decodeIdentity(text []byte) (s Stored, reason string) {
+func decodeIdentity(text []byte) (s StoredIdentity, reason string) {
 	cut := bytes.LastIndexByte(bytes.TrimSuffix(text, []byte{'\n'}), '\n') + 1
 	if !bytes.Equal(text[cut:], sumLine(text[:cut])) {
 		return s, "the last line is not the CRC32C of the lines before it"
@@ -138,7 +138,7 @@ func decodeIdentity(text []byte) (s Stored, reason string) {
 	}
 	switch {
 	case version.Format > IdentityFormat:
-		return Stored{Format: version.Format}, ""
+		return StoredIdentity{Format: version.Format}, ""
 	case version.Format == 0:
 		return s, "invalid format 0"
 	}

@@ -16,7 +16,7 @@ import (
 	"paxos/test/support/testutil"
 )
 
-var sampleIdentity = wal.Stored{Format: 1, Starts: 1<<64 - 1, Identity: paxos.Identity{
+var sampleIdentity = wal.StoredIdentity{Format: 1, Starts: 1<<64 - 1, Identity: paxos.Identity{
 	Standing: paxos.Forming, Cluster: testBinding.Cluster, Node: "acceptor2", Store: testBinding.Store,
 	Config: paxos.Seeds{Number: 3, Acceptors: []paxos.NodeID{"acceptor1", "acceptor2"},
 		Learners: []paxos.NodeID{"learner1"}},
@@ -27,7 +27,7 @@ func TestIdentityIsReadAsItWasWritten(t *testing.T) {
 	if _, found, err := wal.ReadIdentity(disk, dataDir); found || err != nil {
 		t.Fatalf("an empty directory: found %v, %v", found, err)
 	}
-	for _, want := range []wal.Stored{sampleIdentity, {Format: 1}} {
+	for _, want := range []wal.StoredIdentity{sampleIdentity, {Format: 1}} {
 		testutil.Must(t, wal.WriteIdentity(disk, dataDir, want))
 		disk.Crash(memfs.Lose)
 		got, found, err := wal.ReadIdentity(disk, dataDir)
@@ -127,7 +127,7 @@ func TestIdentityCrashes(t *testing.T) {
 	}
 }
 
-func checkOldOrNewIdentity(t *testing.T, disk *memfs.Disk, next wal.Stored) {
+func checkOldOrNewIdentity(t *testing.T, disk *memfs.Disk, next wal.StoredIdentity) {
 	t.Helper()
 	got, found, err := wal.ReadIdentity(disk, dataDir)
 	if !found || err != nil || !reflect.DeepEqual(got, sampleIdentity) && !reflect.DeepEqual(got, next) {

@@ -24,7 +24,7 @@ func TestMain(m *testing.M) {
 		fmt.Print(err)
 		os.Exit(0)
 	}
-	testutil.CollectRarely()
+	testutil.ReduceGCFrequency()
 	os.Exit(m.Run())
 }
 

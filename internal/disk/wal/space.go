@@ -64,9 +64,9 @@ func Occupy(fsys FS, name string, size int64) error {
 
 const spareFileBytes = 64 << 10
 
-// Restart is like WriteIdentity, for a process that has just started. If the disk is full, Restart removes the spare
+// WriteIdentityAtStart is like WriteIdentity, for a process that has just started. If the disk is full, Restart removes the spare
 // file and the unfinished files of earlier processes, and tries again.
-func Restart(fsys FS, dir string, s Stored) error {
+func WriteIdentityAtStart(fsys FS, dir string, s StoredIdentity) error {
 	err := WriteIdentity(fsys, dir, s)
 	if !NoSpace(err) {
 		return err

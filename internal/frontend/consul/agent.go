@@ -21,7 +21,7 @@ func (s *Server) addAgentRoutes() {
 		s.addRoute("PUT /v1/"+path, verb, func(ctx context.Context, r *request) (answer, error) {
 			caller := catalog.Caller{Caller: r.caller, Node: s.Catalog.NodeOf(r.peer.Address)}
 			return answer{status: http.StatusOK}, change(ctx, r, caller)
-		}, catalog.MostBytes)
+		}, catalog.MaxDefinitionBytes)
 	}
 	add("agent/service/register", "service-register", s.registerService)
 	add("agent/service/deregister/*", "service-deregister", s.deregisterService)
@@ -37,7 +37,7 @@ func (s *Server) addAgentRoutes() {
 				return s.Catalog.Report(ctx, caller, r.name, status, r.query.Get("note"))
 			})
 	}
-	s.addRoute("PUT /v1/catalog/register", "service-register", s.registerExternal, catalog.MostBytes)
+	s.addRoute("PUT /v1/catalog/register", "service-register", s.registerExternal, catalog.MaxDefinitionBytes)
 	s.addRoute("PUT /v1/catalog/deregister", "service-deregister", s.deregisterExternal, maxOtherBodyBytes)
 }
 

@@ -142,7 +142,7 @@ func TestBadRegistrationsNameTheField(t *testing.T) {
 		n.expect(400, want, "PUT", registerPath, `{"name":"web",`+fields+`}`)
 	}
 	n.expect(400, "not a JSON object", "PUT", registerPath, "name=web")
-	n.expect(413, "", "PUT", registerPath, `{"name":"web","tags":["`+strings.Repeat("x", catalog.MostBytes)+`"]}`)
+	n.expect(413, "", "PUT", registerPath, `{"name":"web","tags":["`+strings.Repeat("x", catalog.MaxDefinitionBytes)+`"]}`)
 	n.expect(400, "ServiceID", "PUT", "/v1/agent/check/register", `{"name":"n","ttl":"1s"}`)
 	n.expect(400, "Status", "PUT", "/v1/agent/check/update/service:a", `{"status":"up"}`)
 	n.expect(400, "enable", "PUT", "/v1/agent/service/maintenance/a", "")

@@ -61,7 +61,7 @@ func TestAnswersMatchConsulsFormat(t *testing.T) {
 	}
 	n.expect(200, `"127.0.0.1:3001"`, "GET", "/v1/status/leader", "")
 	n.expect(200, `["127.0.0.1:3001"]`, "GET", "/v1/status/peers", "")
-	n.Now.Store(&edge.Status{}) // no leader and no proposers
+	n.CurrentStatus.Store(&edge.Status{}) // no leader and no proposers
 	n.expect(200, `""`, "GET", "/v1/status/leader", "")
 	n.expect(200, `[]`, "GET", "/v1/status/peers", "")
 }
@@ -307,8 +307,8 @@ func TestClusterFailuresReturn500(t *testing.T) {
 		err             *serve.Error
 		text, forbidden string
 	}{
-		{serve.Refused(paxos.NotLeading, 0, 0), "No cluster leader", "unknown"},
-		{serve.Refused(paxos.DiskFull, 0, 0), "full", "leader"},
+		{serve.NotAppliedError(paxos.NotLeading, 0, 0), "No cluster leader", "unknown"},
+		{serve.NotAppliedError(paxos.DiskFull, 0, 0), "full", "leader"},
 		{&serve.Error{Code: serve.Unknown, Detail: "the outcome is unknown"}, "unknown", "nothing was changed"},
 	} {
 		response, text := errorAnswer(c.err), &strings.Builder{}

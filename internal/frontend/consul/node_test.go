@@ -38,7 +38,7 @@ func newNode(t *testing.T) *testNode {
 	n := &testNode{Node: edgetest.New(t), t: t}
 	n.source, n.Store.Source = n.Store.Source, n
 	n.server = New(n.Parts)
-	n.server.LeastTTL = 500 * time.Millisecond
+	n.server.MinTTL = 500 * time.Millisecond
 	n.address = edgetest.Serve(t, n.server)
 	n.client = n.clientWith(api.Config{})
 	n.kv = n.client.KV()

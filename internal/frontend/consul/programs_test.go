@@ -44,7 +44,7 @@ func TestLockDelayMayBeAFloat(t *testing.T) {
 }
 
 func TestOverloadReturns429(t *testing.T) {
-	for _, err := range []error{serve.ErrBusy, serve.Refused(paxos.Overloaded, 0, 0)} {
+	for _, err := range []error{serve.ErrBusy, serve.NotAppliedError(paxos.Overloaded, 0, 0)} {
 		a, text := errorAnswer(err), &strings.Builder{}
 		if a.body(text) != nil || a.status != http.StatusTooManyRequests ||
 			!strings.HasSuffix(text.String(), "nothing was changed") {
@@ -60,7 +60,7 @@ func TestDecodersRefuseExtremeInputWithLittleMemory(t *testing.T) {
 		"/v1/session/create": {`{"Name":%s}`, `{"Name":%s}`},
 	} {
 		for name, body := range testutil.ExtremeJSON(forms[0], forms[1], maxTxnBytes-100) {
-			testutil.WantLittleMemory(t, path+" with "+name, len(body), func() {
+			testutil.CheckAllocationBound(t, path+" with "+name, len(body), func() {
 				if r, answer := n.call("PUT", path, body); r.StatusCode/100 != 4 {
 					t.Errorf("%s with %s: got %d %.200s, want a 4xx status", path, name, r.StatusCode, answer)
 				}

@@ -35,8 +35,8 @@ const (
 // Server is the front end of one client service.
 type Server struct {
 	*edge.Parts
-	// LeastTTL is the shortest TTL that a session may have, 500 ms or more. Set it before Serve.
-	LeastTTL time.Duration
+	// MinTTL is the shortest TTL that a session may have, 500 ms or more. Set it before Serve.
+	MinTTL time.Duration
 
 	routes   []route
 	http     *http.Server
@@ -59,7 +59,7 @@ type route struct {
 
 // New returns a server.
 func New(p *edge.Parts) *Server {
-	s := &Server{Parts: p, LeastTTL: minTTL, conns: httpbase.NewQueue()}
+	s := &Server{Parts: p, MinTTL: minTTL, conns: httpbase.NewQueue()}
 	s.serveCtx, s.stop = context.WithCancel(context.Background())
 	s.http = p.NewHTTPServer(http.HandlerFunc(s.serveHTTP))
 	add := s.addRoute

@@ -122,8 +122,8 @@ func (s *Server) parseSession(body []byte) (o sessionOptions, leaseTTL time.Dura
 		return o, 0, badRequest("Invalid Behavior setting %.40q: use release or delete", o.Behavior)
 	}
 	ttl, err := time.ParseDuration(cmp.Or(o.TTL, "0s"))
-	if err != nil || ttl != 0 && (ttl < s.LeastTTL || ttl > maxTTL) {
-		return o, 0, badRequest("Invalid Session TTL %.40q: use a duration from %v to %v, or none", o.TTL, s.LeastTTL,
+	if err != nil || ttl != 0 && (ttl < s.MinTTL || ttl > maxTTL) {
+		return o, 0, badRequest("Invalid Session TTL %.40q: use a duration from %v to %v, or none", o.TTL, s.MinTTL,
 			maxTTL)
 	}
 	return o, cmp.Or(ttlFactor*ttl, kv.MaxTTL*time.Millisecond-maxLockDelay), nil

@@ -89,7 +89,7 @@ func (p *Parts) Accept(ctx context.Context, l net.Listener, handle func(*Conn), 
 			return p.handshake(raw, first, protocols)
 		}
 	}
-	limits := httpbase.ConnectionLimits{Most: p.Settings.MaxConnections, Budget: p.Store.Writes.Budget}
+	limits := httpbase.ConnectionLimits{MaxOpen: p.Settings.MaxConnections, Budget: p.Store.Writes.Budget}
 	failed := func(err error) { p.Log.Printf("http: Accept error: %v", err) }
 	_ = httpbase.AcceptEach(ctx, httpbase.LimitConnections(l, limits), failed, func(raw net.Conn) {
 		limitSurplusLifetime(raw)
@@ -97,7 +97,7 @@ func (p *Parts) Accept(ctx context.Context, l net.Listener, handle func(*Conn), 
 		if err != nil { // the handshake failed, or the peer sent nothing
 			return
 		}
-		peer := &Peer{Address: raw.RemoteAddr().String(), Names: c.Names, Secure: c.TLS != nil, connection: c.Held,
+		peer := &Peer{Address: raw.RemoteAddr().String(), Names: c.Names, Secure: c.TLS != nil, connection: c.BudgetEntry,
 			link: &budget.Link{Cut: func() { _ = raw.Close() }}}
 		handle(&Conn{Conn: c, Peer: peer, OnlyHTTP2: string(c.First) == preface &&
 			(c.TLS == nil || !c.TLS.OfferedHTTP1)})

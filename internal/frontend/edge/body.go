@@ -53,7 +53,7 @@ func (b *Body) Read(limit int64) ([]byte, error) {
 	_ = control.SetReadDeadline(time.Now().Add(bodyTimeout)) // if this fails, so does the read
 	b.readStarted = true
 	t := budget.TicketOf(b.r.Context()) // the request's account in the memory budget
-	t.Patience = flat.Patience
+	t.Patience = flat.RetryLimit
 	in := budget.BodyReader{Ticket: t, In: io.LimitReader(b.r.Body, limit+1), Size: b.r.ContentLength}
 	body, err := in.ReadAll()
 	switch {

@@ -83,8 +83,8 @@ type Server interface {
 }
 
 const (
-	// Patience is how long an answer waits for its turn in the memory budget, if its request has no deadline.
-	Patience = time.Minute
+	// BudgetWaitTimeout is how long an answer waits for its turn in the memory budget, if its request has no deadline.
+	BudgetWaitTimeout = time.Minute
 	// firstBytesTimeout is how long a connection may take for its first bytes, and a request for its header.
 	firstBytesTimeout = 5 * time.Second
 	// surplusLifetime is how long a connection that exceeds the memory budget stays open. Other connections wait for
@@ -112,7 +112,7 @@ func (p *Parts) NewHTTPServer(h http.Handler) *http.Server {
 		Handler:           http.HandlerFunc(guarded),
 		ReadHeaderTimeout: firstBytesTimeout,
 		IdleTimeout:       idleTimeout,
-		MaxHeaderBytes:    httpbase.FewBytes,
+		MaxHeaderBytes:    httpbase.SmallRequestBytes,
 		ErrorLog:          p.Log,
 		ConnContext: func(ctx context.Context, c net.Conn) context.Context {
 			return context.WithValue(ctx, peerKey{}, c.RemoteAddr())
@@ -140,7 +140,7 @@ func (p *Parts) serveWithTicket(h http.Handler, w http.ResponseWriter, r *http.R
 		link = &budget.Link{Cut: link.Cut}
 		w = timedStream{w, link}
 	}
-	t := p.Store.Writes.Budget.Ticket(r.Context(), peer.Address, link, Patience)
+	t := p.Store.Writes.Budget.Ticket(r.Context(), peer.Address, link, BudgetWaitTimeout)
 	defer t.Release()
 	h.ServeHTTP(w, r.WithContext(&t))
 }

@@ -19,7 +19,7 @@ func TestOversizedAnswerIsRefusedWithAHintToPage(t *testing.T) {
 	for i := range 10 {
 		m.put(fmt.Sprint(i), strings.Repeat("v", 100<<10))
 	}
-	m.Store.Writes.Budget.Fit(budget.Limits{Memory: 4 << 20})
+	m.Store.Writes.Budget.Resize(budget.Limits{Memory: 4 << 20})
 	if _, err := m.Range(m.ctx, allKeysRequest()); !strings.Contains(fmt.Sprint(err), "in pages") {
 		t.Errorf("Range = %v, want a hint to read in pages", err)
 	}

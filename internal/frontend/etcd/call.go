@@ -55,7 +55,7 @@ const (
 // waiting call would use that memory too.
 func (s *Server) openCall(ctx context.Context, m *method, stream grpc.ServerStream) (*budgetedCall, error) {
 	c, b := &budgetedCall{ServerStream: stream, server: s, method: m, conn: connectionOf(ctx)}, &s.store.Writes.Budget
-	maxWait := edge.Patience
+	maxWait := edge.BudgetWaitTimeout
 	if m.ClientStreams {
 		maxWait = budget.Forever
 	} else if deadline, has := ctx.Deadline(); has {

@@ -118,9 +118,9 @@ func TestGatewaySendsAMessageAsOneChunk(t *testing.T) {
 
 func TestHealthChecksHaveEtcdsNames(t *testing.T) {
 	m := newMember(t)
-	now := *m.Now.Load()
+	now := *m.CurrentStatus.Load()
 	now.Leader = ""
-	m.Now.Store(&now)
+	m.CurrentStatus.Store(&now)
 	for path, want := range map[string]string{
 		"/health":                           `503 {"health":"false","reason":"RAFT NO LEADER"}`,
 		"/health?serializable=true":         `200 {"health":"true"`,
@@ -180,11 +180,11 @@ func TestGrantAvoidsAnIDThatACallerHasChosen(t *testing.T) {
 
 func TestStoppedMemberIsListedUntilRemoved(t *testing.T) {
 	m := newMember(t)
-	before := m.Now.Load()
+	before := m.CurrentStatus.Load()
 	now := *before
 	now.Members = slices.Concat([]edge.Member{{ID: "client0", URL: "http://127.0.0.1:1", Away: true}}, now.Members)
-	m.Now.Store(&now)
-	m.RemoveMember = func(paxos.NodeID) { m.Now.Store(before) }
+	m.CurrentStatus.Store(&now)
+	m.RemoveMember = func(paxos.NodeID) { m.CurrentStatus.Store(before) }
 	cluster := pb.NewClusterClient(m.conn)
 	list := must(cluster.MemberList(m.ctx, &pb.MemberListRequest{})).Members
 	if leader := must(pb.NewMaintenanceClient(m.conn).Status(m.ctx, &pb.StatusRequest{})).Leader; len(list) != 2 ||

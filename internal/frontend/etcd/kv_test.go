@@ -207,10 +207,10 @@ func TestMissingLeaderShowsInErrorsStatusAndHealth(t *testing.T) {
 		rpctypes.MetadataHasLeader)
 	stream := m.watch(requireLeader)
 	stream.create(&pb.WatchCreateRequest{})
-	withLeader := m.Now.Load()
+	withLeader := m.CurrentStatus.Load()
 	now := *withLeader
 	now.Leader = ""
-	m.Now.Store(&now)
+	m.CurrentStatus.Store(&now)
 	for _, err := range []error{errorOf(m.Range(requireLeader, allKeysRequest())), errorOf(stream.Recv())} {
 		if !errors.Is(err, rpctypes.ErrGRPCNoLeader) {
 			t.Error(err)
@@ -225,7 +225,7 @@ func TestMissingLeaderShowsInErrorsStatusAndHealth(t *testing.T) {
 	for _, want := range []healthpb.HealthCheckResponse_ServingStatus{healthpb.HealthCheckResponse_NOT_SERVING,
 		healthpb.HealthCheckResponse_SERVING} {
 		if want == healthpb.HealthCheckResponse_SERVING {
-			m.Now.Store(withLeader)
+			m.CurrentStatus.Store(withLeader)
 		}
 		testutil.Until(t, "the health service follows the status", func() bool {
 			return must(healthpb.NewHealthClient(m.conn).Check(m.ctx, &healthpb.HealthCheckRequest{})).Status == want

@@ -43,8 +43,8 @@ func requestBytes(maxValueBytes int) int {
 	return max(defaultRequestBytes, maxValueBytes+min(maxValueBytes/2, serve.BodyMargin-commandMargin))
 }
 
-// MostValueBytes returns the largest size that k's value may have in a put, at nodes with this --max-value-bytes.
-func MostValueBytes(k kv.KeyValue, maxValueBytes int) int {
+// MaxValueBytes returns the largest size that k's value may have in a put, at nodes with this --max-value-bytes.
+func MaxValueBytes(k kv.KeyValue, maxValueBytes int) int {
 	put := &pb.PutRequest{Key: bytesOf(kv.FlatName(k.Key)), Value: bytesOf(k.Value), Lease: int64(k.Lease)}
 	rest := proto.Size(put) - len(k.Value)
 	return min(kv.Limits{ValueBytes: maxValueBytes}.FlatValueBytes(), requestBytes(maxValueBytes)-rest)

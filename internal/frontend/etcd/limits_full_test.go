@@ -24,7 +24,7 @@ func TestDecodersRefuseExtremeInputWithLittleMemory(t *testing.T) {
 		"/v3/lease/keepalive":    {`{"ID":%s}`, `{"ID":%s}`},
 	} {
 		for name, body := range testutil.ExtremeJSON(forms[0], forms[1], 3<<20) {
-			testutil.WantLittleMemory(t, path+" with "+name, len(body), func() {
+			testutil.CheckAllocationBound(t, path+" with "+name, len(body), func() {
 				if code, answer := m.request("POST", path, body); code/100 != 4 {
 					t.Errorf("%s with %s = %d %.200s, want a 4xx status", path, name, code, answer)
 				}
@@ -38,7 +38,7 @@ func TestDecodersRefuseExtremeInputWithLittleMemory(t *testing.T) {
 	wide := &pb.TxnRequest{Success: slices.Repeat([]*pb.RequestOp{{}}, 700_000)}
 	nested := &pb.TxnRequest{Failure: []*pb.RequestOp{{Request: &pb.RequestOp_RequestTxn{RequestTxn: wide}}}}
 	for name, txn := range map[string]*pb.TxnRequest{"deep": deep, "wide": wide, "nested": nested} {
-		testutil.WantLittleMemory(t, name, 2*len(wide.Success), func() {
+		testutil.CheckAllocationBound(t, name, 2*len(wide.Success), func() {
 			if _, err := m.Txn(m.ctx, txn); !errors.Is(err, rpctypes.ErrGRPCTooManyOps) {
 				t.Errorf("%s transaction = %v, want ErrGRPCTooManyOps", name, err)
 			}

@@ -99,7 +99,7 @@ func (s *maintenanceService) Alarm(ctx context.Context, r *pb.AlarmRequest) (*pb
 		if err := s.requireRoot(ctx); err != nil {
 			return nil, err
 		}
-		s.store.ForgetFull()
+		s.store.ClearFull()
 	default:
 		return nil, unsupportedError("raising an alarm", "NOSPACE is raised while the acceptors' disks are almost full")
 	}

@@ -33,8 +33,8 @@ func TestMetricsHaveEtcdsNames(t *testing.T) {
 	if status := must(pb.NewMaintenanceClient(m.conn).Status(m.ctx, nil)); status.DbSizeQuota != edgetest.StateLimit {
 		t.Errorf("DbSizeQuota = %d, want %d", status.DbSizeQuota, edgetest.StateLimit)
 	}
-	m.Now.Store(&edge.Status{})
+	m.CurrentStatus.Store(&edge.Status{})
 	awaitMetrics("etcd_server_has_leader 0")
-	m.Now.Store(&edge.Status{Leader: "127.0.0.1:3002", Ballot: 99})
+	m.CurrentStatus.Store(&edge.Status{Leader: "127.0.0.1:3002", Ballot: 99})
 	awaitMetrics("etcd_server_has_leader 1", "etcd_server_leader_changes_seen_total 2")
 }

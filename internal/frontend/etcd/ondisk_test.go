@@ -45,7 +45,7 @@ func TestRangeReservesBeforeItLoads(t *testing.T) {
 			t.Errorf("%v: %d loads, and a value of %d bytes; want %d loads", r, loads, size, want)
 		}
 	}
-	m.Store.Writes.Budget.Fit(budget.Limits{Memory: 24 << 20})
+	m.Store.Writes.Budget.Resize(budget.Limits{Memory: 24 << 20})
 	for _, r := range []*pb.RangeRequest{allKeysRequest(), sorted} {
 		if _, err := m.Range(m.ctx, r); status.Code(err) != codes.InvalidArgument || disk.Loads() > 0 {
 			t.Errorf("%v, which exceeds the budget, got %v; want InvalidArgument and no loads", r, err)

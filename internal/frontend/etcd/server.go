@@ -117,7 +117,7 @@ func New(p *edge.Parts) (*Server, error) {
 	options := []grpc.ServerOption{
 		grpc.ForceServerCodecV2(s.codec),
 		grpc.MaxRecvMsgSize(int(s.requestLimits.receivedBytes)),
-		grpc.MaxHeaderListSize(httpbase.FewBytes),
+		grpc.MaxHeaderListSize(httpbase.SmallRequestBytes),
 		grpc.ReadBufferSize(readBytes),
 		grpc.MaxSendMsgSize(math.MaxInt32),
 		grpc.MaxConcurrentStreams(maxStreams),

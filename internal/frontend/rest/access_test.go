@@ -124,7 +124,7 @@ func (g authCluster) credentialsOf(t *testing.T, caller string, n *testNode, pat
 	case "node":
 		role := paxos.AcceptorRole
 		for _, kind := range acceptedKinds[roleOf(n.id)] {
-			if path == "/"+kind.String() && transport.Sends(role, kind) {
+			if path == "/"+kind.String() && transport.RoleSends(role, kind) {
 				role = paxos.ClientRole
 			}
 		}

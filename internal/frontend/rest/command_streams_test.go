@@ -118,7 +118,7 @@ func TestStreamRefusesUnsupportedCommandsAndContinues(t *testing.T) {
 		wantText string
 	}{
 		{"an expiry of a session", 0, "", kv.Encode(kv.ExpireSession{Session: 1}), 400, "operation 5"},
-		{"a compaction", 0, "", kv.Encode(kv.Compact{Revision: 1, Kept: true}), 400, "operation 11"},
+		{"a compaction", 0, "", kv.Encode(kv.Compact{Revision: 1, Automatic: true}), 400, "operation 11"},
 		{"no body", 0, "", nil, 400, "unknown command"},
 		{"another version", 0, "", []byte{9, 9}, 400, "operation 9"},
 		{"garbage", 0, "", []byte{1, 6, 0xff}, 400, "malformed"},
@@ -132,7 +132,7 @@ func TestStreamRefusesUnsupportedCommandsAndContinues(t *testing.T) {
 	} {
 		c.write(t, wire.AppendWrite(nil, uint64(i), x.timeout, x.key, x.body))
 		kind, content := c.next(t)
-		id, text, err := wire.ReadRefused(content)
+		id, text, err := wire.DecodeRefused(content)
 		var p client.Problem
 		if kind != wire.KindRefused || err != nil || id != uint64(i) || paxos.StrictJSON(text, &p) != nil ||
 			p.Status != x.status || !strings.Contains(string(text), x.wantText) {
@@ -141,7 +141,7 @@ func TestStreamRefusesUnsupportedCommandsAndContinues(t *testing.T) {
 	}
 	c.write(t, wire.AppendWrite(nil, 1<<40, 0, "", list(1<<20)))
 	kind, content := c.next(t)
-	if a, err := wire.ReadApplied(content); kind != wire.KindApplied || err != nil || a.ID != 1<<40 || a.Slot == 0 ||
+	if a, err := wire.DecodeApplied(content); kind != wire.KindApplied || err != nil || a.ID != 1<<40 || a.Slot == 0 ||
 		a.Name.Sequence == 0 {
 		t.Errorf("a valid command got frame %d %q, want Applied", kind, content)
 	}
@@ -210,7 +210,7 @@ func TestStoppingServiceAnswersPendingCommandsAndRefusesNewOnes(t *testing.T) {
 	kinds := map[uint64]string{}
 	for len(kinds) < 2 {
 		kind, content := c.next(t)
-		id, text, err := wire.ReadRefused(content)
+		id, text, err := wire.DecodeRefused(content)
 		var p client.Problem
 		if kind != wire.KindRefused || err != nil || json.Unmarshal(text, &p) != nil {
 			t.Fatalf("got frame %d %q, want Refused", kind, content)
@@ -325,13 +325,13 @@ func TestStreamClosesAfterAFaultDespiteHeartbeats(t *testing.T) {
 	ended := make(chan error, 1)
 	go func() { ended <- w.client.server.streams.Serve(streams.NewConn(near, nil), &storeio.StreamCaller{}) }()
 	go func() { _, _ = io.Copy(io.Discard, far) }()
-	const lastTimeout = 200 * time.Millisecond   // the time that a stream has to send its last frame
-	<-time.After(wire.BeatEvery - lastTimeout/2) // the next heartbeat would extend the deadline
+	const lastTimeout = 200 * time.Millisecond        // the time that a stream has to send its last frame
+	<-time.After(wire.HeartbeatEvery - lastTimeout/2) // the next heartbeat would extend the deadline
 	_, err := far.Write([]byte{0, 0, 0, 1, 99})
 	testutil.Must(t, err)
 	begun := time.Now()
 	for {
-		if _, err := far.Write(wire.AppendBeat(nil)); err != nil {
+		if _, err := far.Write(wire.AppendHeartbeat(nil)); err != nil {
 			break
 		}
 		select {

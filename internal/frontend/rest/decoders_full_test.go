@@ -34,7 +34,7 @@ func TestDecodersRefuseExtremeInputWithLittleMemory(t *testing.T) {
 	} {
 		for name, text := range testutil.ExtremeJSON(route.list, route.text, 3<<19) {
 			what, body := route.path+" with "+name, []byte(text)
-			testutil.WantLittleMemory(t, what, len(body), func() {
+			testutil.CheckAllocationBound(t, what, len(body), func() {
 				r, b := route.at.call(t, http.MethodPost, route.path, body)
 				if r.StatusCode/100 != 4 && !strings.Contains(string(b), `{"problem":`) {
 					t.Errorf("%s: %d %.200s", what, r.StatusCode, b)
@@ -43,7 +43,7 @@ func TestDecodersRefuseExtremeInputWithLittleMemory(t *testing.T) {
 		}
 	}
 	wide := kv.Encode(kv.Txn{Then: slices.Repeat([]kv.Op{{Range: &kv.Range{}}}, 1<<18)})
-	testutil.WantLittleMemory(t, "a transaction on a stream", len(wide), func() {
+	testutil.CheckAllocationBound(t, "a transaction on a stream", len(wide), func() {
 		if kv.Describe(wide); kv.Check(paxos.Command{Session: 1, Sequence: 1, Body: wide}) == nil {
 			t.Error("Check accepts an oversized transaction")
 		}

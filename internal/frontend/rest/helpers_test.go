@@ -54,7 +54,7 @@ const testTimeout = testutil.Patience
 
 func TestMain(m *testing.M) {
 	testutil.SetParallel(6)
-	testutil.CollectRarely() // fewer garbage collections
+	testutil.ReduceGCFrequency() // fewer garbage collections
 	goleak.VerifyTestMain(m, goleak.Cleanup(func(code int) { os.Exit(code) }))
 }
 

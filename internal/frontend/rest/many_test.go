@@ -248,7 +248,7 @@ func TestNDJSONAnswersAllLinesWhenTheBodyEnds(t *testing.T) {
 	t.Parallel()
 	w := newTestCluster(t)
 	s := w.client.openNDJSON(t, "/kv")
-	const n = 3 * store.MostOfOne
+	const n = 3 * store.MaxChargePerRequest
 	go func() {
 		for i := range n {
 			if _, err := fmt.Fprintf(s.w, `{"put":{"key":"k%d","value":"1"}}`+"\n", i); err != nil {
@@ -263,7 +263,7 @@ func TestNDJSONAnswersAllLinesWhenTheBodyEnds(t *testing.T) {
 		}
 	}
 	s.want("end")
-	if waiting := w.client.server.writes.Store().Waiting(); waiting != 0 {
+	if waiting := w.client.server.writes.Store().InflightBytes(); waiting != 0 {
 		t.Errorf("%d bytes of commands are still in flight", waiting)
 	}
 }
@@ -314,7 +314,7 @@ func TestNDJSONStopsReadingWhileAnswersAreUnread(t *testing.T) {
 	if sent > 200000 {
 		t.Errorf("%d lines were taken, and no answer was read", sent)
 	}
-	testutil.Until(t, "no command is in flight", func() bool { return w.client.server.writes.Store().Waiting() == 0 })
+	testutil.Until(t, "no command is in flight", func() bool { return w.client.server.writes.Store().InflightBytes() == 0 })
 	w.client.wantHealthy(t)
 }
 

@@ -33,13 +33,13 @@ func TestMirrorsEqualTheStoreAtEveryRevision(t *testing.T) {
 	defer c.Close()
 	watchers := map[string]func(store.WatchSink) error{
 		"GET /watch at the learner": func(to store.WatchSink) error {
-			return w.learner.watch(t, "initial&prefix="+storetest.Mirrored).mirror(to)
+			return w.learner.watch(t, "initial&prefix="+storetest.MirroredPrefix).mirror(to)
 		},
 		"GET /watch at the client service": func(to store.WatchSink) error {
-			return w.client.watch(t, "initial&prefix="+storetest.Mirrored).mirror(to)
+			return w.client.watch(t, "initial&prefix="+storetest.MirroredPrefix).mirror(to)
 		},
 		"the Go client": func(to store.WatchSink) error {
-			for changes, err := range c.Watch(ctx, client.Prefix(storetest.Mirrored), client.WatchInitial()) {
+			for changes, err := range c.Watch(ctx, client.Prefix(storetest.MirroredPrefix), client.WatchInitial()) {
 				if errors.Is(err, client.ErrCompacted) {
 					return &serve.Error{Code: kv.FailCompacted, Detail: err.Error()}
 				}
@@ -56,7 +56,7 @@ func TestMirrorsEqualTheStoreAtEveryRevision(t *testing.T) {
 	var running sync.WaitGroup
 	for name, watch := range watchers {
 		for i := range uint64(3) {
-			m := &storetest.Mirror{Life: workload}
+			m := &storetest.Mirror{Workload: workload}
 			if i > 0 {
 				m.Slow = rand.New(rand.NewPCG(seed, i))
 			}
@@ -68,7 +68,7 @@ func TestMirrorsEqualTheStoreAtEveryRevision(t *testing.T) {
 				if !errors.Is(err, storetest.ErrMirrored) {
 					t.Errorf("%s: %v", name, err)
 				}
-				t.Logf("%s: the initial keys came %d times", name, m.Begun)
+				t.Logf("%s: the initial keys came %d times", name, m.Starts)
 			})
 		}
 	}

@@ -168,7 +168,7 @@ func TestWatchOfInitialKeysSurvivesALearnerFailure(t *testing.T) {
 	})
 	ctx, cancel := context.WithTimeout(t.Context(), testTimeout)
 	defer cancel()
-	m := &hookedMirror{&storetest.Mirror{Life: workload}, func() {
+	m := &hookedMirror{&storetest.Mirror{Workload: workload}, func() {
 		first.stop()
 		w.book.set(first.id)
 		w.book.set(second.id, proxyAddress)
@@ -176,13 +176,13 @@ func TestWatchOfInitialKeysSurvivesALearnerFailure(t *testing.T) {
 	}}
 	// The mirror takes the initial keys in the watch's own goroutine, so the learner stops between two pages.
 	stream, err := w.client.server.relay.Feed.Subscribe(ctx, flat.Subscription{
-		Watch: store.Watch{Span: kv.Prefix(storetest.Mirrored), Initial: true},
+		Watch: store.Watch{Span: kv.Prefix(storetest.MirroredPrefix), Initial: true},
 	})
 	testutil.Must(t, err)
 	err = stream.Follow(ctx, m)
-	if !errors.Is(err, storetest.ErrMirrored) || m.Begun != 1 || refused.Load() < 4 {
+	if !errors.Is(err, storetest.ErrMirrored) || m.Starts != 1 || refused.Load() < 4 {
 		t.Errorf("the initial keys came %d times, after %d refusals, and the watch ended with %v",
-			m.Begun, refused.Load(),
+			m.Starts, refused.Load(),
 			err)
 	}
 }

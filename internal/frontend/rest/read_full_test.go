@@ -44,7 +44,7 @@ func TestLargeValuesComeInPages(t *testing.T) {
 		path = fmt.Sprintf("/read?consistency=stale&timeout=20s&from=%d&position=%d",
 			page.Next.Slot, page.Next.Position)
 	}
-	if 6*valuesBytes+storeio.ValuesMost*100 > 64<<20 { // 6 bytes per escaped byte, plus 100 per value
+	if 6*valuesBytes+storeio.MaxValuesLimit*100 > 64<<20 { // 6 bytes per escaped byte, plus 100 per value
 		t.Error("a page may exceed the 64 MiB that a client service forwards")
 	}
 	if limit := valuesBytes / size; pages != (values+limit-1)/limit {

@@ -61,7 +61,7 @@ func pageRoutes(g routes.Groups, p *page.Server) {
 	g.User.GET("/ui/api/values", p.GetValues, "from", "limit")
 	// These routes let an operator experiment: send a Paxos message by hand, play a scripted demonstration (a scene)
 	// step by step, and inject faults.
-	g.RootOperator.POST("/ui/api/hand/:id/:message", p.PostHand)
+	g.RootOperator.POST("/ui/api/hand/:id/:message", p.PostManual)
 	g.RootOperator.POST("/ui/api/scenes/:name", p.PostScene, "confirm")
 	g.RootOperator.POST("/ui/api/next", p.PostNext)
 	g.RootOperator.POST("/ui/api/faults", p.PostFault)

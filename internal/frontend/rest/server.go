@@ -107,7 +107,7 @@ func (s *Server) Guards(class routes.Class) (before, after []gin.HandlerFunc) {
 // identifyUser is middleware that identifies the caller. A stream of reads at a learner has no single caller, because
 // each read carries its own token. Such a stream is for client services, which record the reads in their audit logs.
 func (s *Server) identifyUser(c *gin.Context) {
-	if s.reads != nil && reads.AsksStream(c) {
+	if s.reads != nil && reads.RequestsStream(c) {
 		routes.PeersOnly(s.Endpoint.Endpoint)(c)
 		// A surplus connection is beyond the limit, and may only query and renew leases.
 	} else if path := c.FullPath(); httpio.IsSurplus(c) && path != "/query" && path != "/lease/:id/keepalive" {
@@ -162,7 +162,7 @@ func (s *Server) CutStreams() {
 
 // getResponses answers GET /get-responses: the outcomes that learners reported to this client service, oldest first.
 func (s *Server) getResponses(c *gin.Context) error {
-	limit, err := httpio.Limit(c, storeio.ValuesDefault, storeio.ValuesMost)
+	limit, err := httpio.Limit(c, storeio.DefaultValuesLimit, storeio.MaxValuesLimit)
 	if err != nil {
 		return err
 	}

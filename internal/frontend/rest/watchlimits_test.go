@@ -25,8 +25,8 @@ func (n *testNode) watches() *store.WatchLimit {
 func TestTooManyWatchesAreRefused(t *testing.T) {
 	w := newTestCluster(t)
 	for _, n := range w.readNodes() {
-		n.watches().Budget = &budget.Budget{Open: budget.NewAccount(budget.Terms{Size: 2 * store.WatchBytes}),
-			Loan: budget.NewAccount(budget.Terms{})}
+		n.watches().Budget = &budget.Budget{Open: budget.NewAccount(budget.Sizes{Size: 2 * store.WatchBytes}),
+			Loan: budget.NewAccount(budget.Sizes{})}
 	}
 	for _, n := range w.readNodes() {
 		list := []*watchStream{n.watch(t, "prefix=elsewhere/1/"), n.watch(t, "prefix=elsewhere/2/")}

@@ -34,10 +34,10 @@ type Address struct {
 	// Window is how many requests may be in flight; further ones fail with ErrFull. If Window is 0, the node announces
 	// the number, and further requests wait.
 	Window int
-	// Spares is a pool in which the user of the package may keep its Calls for reuse. Each address has its own: with
+	// CallPool is a pool in which the user of the package may keep its Calls for reuse. Each address has its own: with
 	// one pool for all, a test in a testing/synctest bubble could wait on a channel from outside the bubble, which
 	// would stop its clock.
-	Spares sync.Pool
+	CallPool sync.Pool
 
 	stream atomic.Pointer[Stream]
 

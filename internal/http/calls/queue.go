@@ -18,10 +18,10 @@ const (
 	maxKeptBuffer = 1 << 20
 )
 
-// Hold returns how long a request may be held back to wait for others, so that they share a write, a turn of the node's
+// BatchDelay returns how long a request may be held back to wait for others, so that they share a write, a turn of the node's
 // loop and a disk sync. The time grows with the requests in flight, by about the processor time of one request. It does
 // not depend on the network: on a slow link, waiting for the earlier answers would cost a second round trip.
-func Hold(inFlight int) time.Duration {
+func BatchDelay(inFlight int) time.Duration {
 	return min(time.Duration(inFlight)*holdPerRequest, maxHold)
 }
 
@@ -54,7 +54,7 @@ func (s *Stream) schedule(batch bool) {
 	switch {
 	case s.shouldHold():
 		if s.length == 1 { // later requests do not extend the hold
-			s.holdTimer.Reset(Hold(s.batched - s.length))
+			s.holdTimer.Reset(BatchDelay(s.batched - s.length))
 		}
 	case s.calls.count == 1 && !s.writing && len(s.frames) < unitBytes:
 		s.flush() // a lone request is faster without another goroutine

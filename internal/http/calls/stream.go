@@ -29,8 +29,8 @@ const (
 
 // Do returns these errors for a request that it has not sent.
 var (
-	ErrNotTaken = errors.New("the stream accepts no more requests")
-	ErrFull     = errors.New("too many requests are waiting for an answer")
+	ErrNotAccepting = errors.New("the stream accepts no more requests")
+	ErrFull         = errors.New("too many requests are waiting for an answer")
 )
 
 var (
@@ -38,22 +38,22 @@ var (
 	errStuck  = fmt.Errorf("the peer read nothing for %v: %w", wire.WriteLimit, io.ErrUnexpectedEOF)
 )
 
-// Question is the content of a request.
-type Question interface {
+// Request is the content of a request.
+type Request interface {
 	// Append appends the frame with this id. The stream is locked meanwhile.
 	Append(b []byte, id uint64) []byte
 }
 
 // Call is a request in flight, and its answer. It can be reused after Do has returned.
 type Call struct {
-	Now   time.Time // roughly the current time; Do updates it if it had to wait
-	Until time.Time // the deadline for the answer
-	Bytes int       // the size of the request, if it may be large
-	Batch bool      // the request may wait a moment, to be written with others
+	Now      time.Time // roughly the current time; Do updates it if it had to wait
+	Deadline time.Time // the deadline for the answer
+	Bytes    int       // the size of the request, if it may be large
+	Batch    bool      // the request may wait a moment, to be written with others
 
-	Kind   wire.Kind // of the answer
-	Answer []byte    // the answer's frame, after the kind
-	Left   bool      // after an error: the request may have been sent, or may still be
+	Kind      wire.Kind // of the answer
+	Answer    []byte    // the answer's frame, after the kind
+	MaybeSent bool      // after an error: the request may have been sent, or may still be
 
 	err  error
 	done chan struct{} // has capacity 1
@@ -99,8 +99,8 @@ func (s *Stream) start() {
 
 // Do sends a request and waits for its answer. If it returns an error, c.Left reports whether the request may have been
 // sent.
-func (s *Stream) Do(ctx context.Context, c *Call, q Question) error {
-	c.Left, c.err = false, nil
+func (s *Stream) Do(ctx context.Context, c *Call, q Request) error {
+	c.MaybeSent, c.err = false, nil
 	units := min(1+int64(c.Bytes/unitBytes), s.window)
 	if err := s.acquireWindow(ctx, c, units); err != nil {
 		return err
@@ -112,13 +112,13 @@ func (s *Stream) Do(ctx context.Context, c *Call, q Question) error {
 	if s.draining {
 		s.mu.Unlock()
 		s.capacity.Release(units)
-		return ErrNotTaken
+		return ErrNotAccepting
 	}
-	id := s.calls.add(entry{Call: c, units: units, deadline: c.Until, batch: c.Batch})
+	id := s.calls.add(entry{Call: c, units: units, deadline: c.Deadline, batch: c.Batch})
 	s.waitingCallers++
-	if s.nextDeadline.IsZero() || c.Until.Before(s.nextDeadline) {
-		s.nextDeadline = c.Until
-		s.deadlineTimer.Reset(time.Until(c.Until))
+	if s.nextDeadline.IsZero() || c.Deadline.Before(s.nextDeadline) {
+		s.nextDeadline = c.Deadline
+		s.deadlineTimer.Reset(time.Until(c.Deadline))
 	}
 	s.frames = q.Append(s.frames, id)
 	s.schedule(c.Batch)
@@ -127,7 +127,7 @@ func (s *Stream) Do(ctx context.Context, c *Call, q Question) error {
 	case <-c.done:
 	case <-ctx.Done():
 		if s.abandon(id) {
-			c.Left = true
+			c.MaybeSent = true
 			return ctx.Err()
 		}
 		<-c.done
@@ -143,7 +143,7 @@ func (s *Stream) acquireWindow(ctx context.Context, c *Call, units int64) error 
 	if s.Address.Window > 0 {
 		return ErrFull
 	}
-	ctx, cancel := context.WithDeadline(ctx, c.Until)
+	ctx, cancel := context.WithDeadline(ctx, c.Deadline)
 	defer cancel()
 	err := s.capacity.Acquire(ctx, units)
 	c.Now = time.Now()
@@ -168,7 +168,7 @@ func (s *Stream) unlockAndEndIfDrained() {
 	done := s.draining && s.waitingCallers == 0
 	s.mu.Unlock()
 	if done {
-		s.fail(ErrNotTaken)
+		s.fail(ErrNotAccepting)
 	}
 }
 
@@ -201,7 +201,7 @@ func (s *Stream) fail(cause error) {
 	for _, e := range open {
 		s.capacity.Release(e.units)
 		if e.Call != nil {
-			e.Left = e.id <= lastSent
+			e.MaybeSent = e.id <= lastSent
 			e.finish(cause)
 		}
 	}
@@ -226,7 +226,7 @@ func (s *Stream) endOverdue() {
 		case e.Call == nil:
 			unanswered = unanswered || now.Sub(e.deadline) > answerTimeout
 		case !now.Before(e.deadline):
-			e.Left = true
+			e.MaybeSent = true
 			e.finish(context.DeadlineExceeded)
 			e.Call = nil
 			s.waitingCallers--
@@ -245,7 +245,7 @@ func (s *Stream) endOverdue() {
 
 // monitor sends heartbeats, and ends a stream that is silent, stuck or idle.
 func (s *Stream) monitor() {
-	ticker := time.NewTicker(wire.BeatEvery)
+	ticker := time.NewTicker(wire.HeartbeatEvery)
 	defer ticker.Stop()
 	var silent, stuck, idle time.Duration
 	for last := uint64(0); ; {
@@ -254,7 +254,7 @@ func (s *Stream) monitor() {
 			return
 		case <-ticker.C:
 		}
-		silent, stuck, idle = silent+wire.BeatEvery, stuck+wire.BeatEvery, idle+wire.BeatEvery
+		silent, stuck, idle = silent+wire.HeartbeatEvery, stuck+wire.HeartbeatEvery, idle+wire.HeartbeatEvery
 		if s.received.Swap(false) {
 			silent = 0
 		}
@@ -265,7 +265,7 @@ func (s *Stream) monitor() {
 		if s.calls.count > 0 || s.calls.last != last {
 			idle, last = 0, s.calls.last
 		}
-		s.frames, s.urgent = wire.AppendBeat(s.frames), true
+		s.frames, s.urgent = wire.AppendHeartbeat(s.frames), true
 		s.mu.Unlock()
 		s.wakeWriter()
 		s.endOverdue()

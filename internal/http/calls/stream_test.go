@@ -67,9 +67,9 @@ func withStream(t *testing.T, window int, test func(t *testing.T, n *fakeNode, s
 		test(t, n, s, func(batch bool) <-chan error {
 			ended := make(chan error, 1)
 			go func() {
-				r := &readCall{Call{Until: time.Now().Add(time.Second), Batch: batch}}
+				r := &readCall{Call{Deadline: time.Now().Add(time.Second), Batch: batch}}
 				err := s.Do(context.Background(), &r.Call, r)
-				if r.Left {
+				if r.MaybeSent {
 					err = errors.Join(err, errMaybeSent)
 				}
 				ended <- err
@@ -117,11 +117,11 @@ func TestRequestsAreHeldWhileManyAreInFlight(t *testing.T) {
 		wantWritten(true, "after a request that allows no batching")
 		enqueue(true)
 		wantWritten(false, "1 queued, 29 in flight")
-		<-time.After(Hold(29) / 2)
+		<-time.After(BatchDelay(29) / 2)
 		n.answer(2)
 		enqueue(true)
 		wantWritten(false, "2 queued, 28 in flight, some time later")
-		<-time.After(Hold(29) - Hold(29)/2 - 1)
+		<-time.After(BatchDelay(29) - BatchDelay(29)/2 - 1)
 		wantWritten(false, "just before the timeout of the first")
 		<-time.After(1)
 		synctest.Wait()

@@ -100,7 +100,7 @@ func (r *instance) connectLives(ctx context.Context) {
 			return r.loop.Submit(ctx, paxos.Envelope{To: r.settings.ID, Message: life})
 		}
 	case paxos.AcceptorRole:
-		if r.hub.Memory = new(transport.Memory); r.machine != nil {
+		if r.hub.Memory = new(transport.LifeStore); r.machine != nil {
 			r.hub.Memory = &r.machine.lives
 		}
 		r.lives = node.NewLivesFile(r.Disk, r.settings.Data)

@@ -24,7 +24,7 @@ type changeLog struct {
 // logChanges logs the changes that this process sees, until ctx ends. In a machine, only the node that answers for the
 // machine's health logs them.
 func (r *instance) logChanges(ctx context.Context, server *routes.Server) error {
-	if r.machine != nil && (routes.HostHealth{Host: r.machine}).Judging().ID != r.settings.ID {
+	if r.machine != nil && (routes.HostHealth{Host: r.machine}).ReportingNode().ID != r.settings.ID {
 		return nil
 	}
 	changes, own := changeLog{log: r.Log, misses: map[string]int{}}, processOf(r.settings.ID)
@@ -45,7 +45,7 @@ func (r *instance) logChanges(ctx context.Context, server *routes.Server) error 
 
 func processOf(id paxos.NodeID) string { return cmp.Or(id.Machine(), string(id)) }
 
-func (c *changeLog) logLeaderChange(j routes.Judgement) {
+func (c *changeLog) logLeaderChange(j routes.WriteStatus) {
 	switch {
 	case j.Leader == c.leader:
 	case j.Leader == "":

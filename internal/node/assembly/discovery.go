@@ -97,7 +97,7 @@ func (r *instance) dialAllIfDuplicate(d paxos.Directory) {
 	}
 	for _, id := range slices.Concat(d.Proposers, d.Learners, d.Clients, d.Acceptors) {
 		if id != r.settings.ID {
-			r.hub.Greet(id)
+			r.hub.EnsureStream(id)
 		}
 	}
 }

@@ -100,7 +100,7 @@ func (o Options) followLimits(ctx context.Context) {
 	_ = every(ctx, limitsEvery, func() error {
 		if now := o.ReadLimits(); now != last {
 			o.Log.Infof("this process may now use %d bytes of memory and %d files", now.Memory, now.Files)
-			o.budget.Fit(now)
+			o.budget.Resize(now)
 			last = now
 		}
 		return nil

@@ -30,7 +30,7 @@ type Machine struct {
 	settings *config.Machine
 	gossip   *gossip.Gossip
 	hubs     transport.Machine
-	lives    transport.Memory
+	lives    transport.LifeStore
 	metrics  *metrics.Page
 
 	mu               sync.Mutex

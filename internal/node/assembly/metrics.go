@@ -157,7 +157,7 @@ func secondsLeft(identity *tlsnet.Identity) float64 {
 	if identity == nil {
 		return math.Inf(1)
 	}
-	return time.Until(identity.Ends()).Seconds()
+	return time.Until(identity.Expiry()).Seconds()
 }
 
 const leaderKnownHelp = "1 if this node knows the leader. A proposer learns it from the acceptors, other nodes from " +

@@ -116,9 +116,9 @@ const maxReportAge = 5 * reportEvery
 func (r *instance) clientMetrics(g *metrics.Group) {
 	s := r.role.Session
 	var st session.Status
-	var outcomes session.Fates
-	var learners []session.LearnerHeard
-	g.First(func() { st, outcomes, learners = s.Status(), s.Fates(), s.Learners() })
+	var outcomes session.OutcomeCounts
+	var learners []session.LearnerStatus
+	g.First(func() { st, outcomes, learners = s.Status(), s.OutcomeCounts(), s.Learners() })
 	g.Gauge("paxos_leader_known", leaderKnownHelp, func() float64 {
 		return metrics.Bool(st.Leader != "" || r.leaderHint() != "")
 	})

@@ -56,7 +56,7 @@ func (r *instance) firstVersion(empty bool) paxos.Number {
 	if !empty {
 		return paxos.OldestVersion
 	}
-	return slices.Min(slices.AppendSeq([]paxos.Number{paxos.Reads}, maps.Values(r.hub.Reads())))
+	return slices.Min(slices.AppendSeq([]paxos.Number{paxos.Reads}, maps.Values(r.hub.PeerVersions())))
 }
 
 // askLearners asks the other learners for their health.

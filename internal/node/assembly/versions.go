@@ -30,7 +30,7 @@ func (r *instance) trackVersion(ctx context.Context) error {
 // syncVersion writes the cluster's version to the disk. A learner also passes its version to the other nodes, and
 // checks whether the version should be raised after an upgrade.
 func (r *instance) syncVersion(ctx context.Context) error {
-	if err := r.hub.Newer(); err != nil {
+	if err := r.hub.NewerVersionError(); err != nil {
 		return err
 	}
 	version := r.hub.Version()
@@ -79,12 +79,12 @@ func (r *instance) raiseDisk(ctx context.Context, version paxos.Number) (err err
 func (r *instance) readableVersions() map[paxos.NodeID]paxos.Number {
 	c := cmp.Or(r.configuration(), r.settings.Seeds().Unformed())
 	found := slices.Concat(r.gossip.Of(paxos.ProposerRole), r.gossip.Of(paxos.ClientRole))
-	reported, readable := r.hub.Reads(), map[paxos.NodeID]paxos.Number{r.settings.ID: paxos.Reads}
+	reported, readable := r.hub.PeerVersions(), map[paxos.NodeID]paxos.Number{r.settings.ID: paxos.Reads}
 	recent := r.learner.raiser.Recent(found, time.Now())
 	for _, id := range slices.Concat(c.ListedAcceptors(), c.ListedLearners(), recent) {
 		if id != r.settings.ID {
 			readable[id] = reported[id]
-			r.hub.Greet(id)
+			r.hub.EnsureStream(id)
 		}
 	}
 	return readable

@@ -13,9 +13,9 @@ import (
 // checkAddresses fills in the addresses that default to other addresses, and validates all of them.
 func (s *Settings) checkAddresses() error {
 	for _, address := range []*string{&s.Listen, &s.GossipListen, &s.MetricsListen} {
-		*address = UsualForm(*address, *address) // if an ambiguous IPv6 address is split wrongly, listening fails later
+		*address = NormalizeAddress(*address, *address) // if an ambiguous IPv6 address is split wrongly, listening fails later
 	}
-	s.Advertise = UsualForm(s.Advertise, s.Listen)
+	s.Advertise = NormalizeAddress(s.Advertise, s.Listen)
 	host, port, err := HostPort("--listen", s.Listen)
 	if err != nil {
 		return err
@@ -34,7 +34,7 @@ func (s *Settings) checkAddresses() error {
 		}
 		s.GossipListen = net.JoinHostPort(host, strconv.Itoa(port+gossipOffset))
 	}
-	s.GossipAdvertise = UsualForm(s.GossipAdvertise, s.GossipListen)
+	s.GossipAdvertise = NormalizeAddress(s.GossipAdvertise, s.GossipListen)
 	for _, a := range [][2]string{{"--advertise", s.Advertise}, {"--gossip-listen", s.GossipListen},
 		{"--gossip-advertise", s.GossipAdvertise}, {"--metrics-listen", s.MetricsListen}} {
 		if a[1] == "" {
@@ -83,7 +83,7 @@ func isOtherMachine(seed string) bool {
 func (s *Settings) checkJoin() error {
 	var seeds []string
 	for _, seed := range s.Join {
-		seed = UsualForm(seed, "")
+		seed = NormalizeAddress(seed, "")
 		seeds = append(seeds, seed)
 		host := strings.Trim(seed, "[]")
 		if _, _, err := net.SplitHostPort(seed); err == nil {
@@ -113,10 +113,10 @@ func isIP(host string) bool {
 	return err == nil
 }
 
-// UsualForm returns host:port with brackets around an IPv6 address, and around nothing else. It accepts an IPv6 host
+// NormalizeAddress returns host:port with brackets around an IPv6 address, and around nothing else. It accepts an IPv6 host
 // without brackets, because a template such as $(POD_IP):6000 cannot know the address family. fd00::1:6000 is also a
 // valid address without a port, so it is split only if listen has the same port.
-func UsualForm(address, listen string) string {
+func NormalizeAddress(address, listen string) string {
 	if host, port, err := net.SplitHostPort(address); err == nil {
 		return net.JoinHostPort(host, port)
 	}

@@ -296,7 +296,7 @@ func (s *Settings) Addresses() (map[paxos.NodeID]string, error) {
 		if err := paxos.CheckNodeID(paxos.NodeID(id)); err != nil {
 			return nil, fmt.Errorf("--peers: %w", err)
 		}
-		address = UsualForm(address, "")
+		address = NormalizeAddress(address, "")
 		host, _, err := HostPort("--peers", address)
 		if err == nil {
 			err = checkNoZone("--peers", host)

@@ -106,7 +106,7 @@ func (p location) withPort(port int) string { return net.JoinHostPort(p.host, st
 
 // parseLocation reads HOST or HOST:PORT.
 func parseLocation(flag, name, address string) (p location, err error) {
-	address = UsualForm(address, "")
+	address = NormalizeAddress(address, "")
 	p = location{name, strings.Trim(address, "[]"), clientPort}
 	if _, _, splitErr := net.SplitHostPort(address); splitErr == nil {
 		if p.host, p.port, err = HostPort(flag, address); err != nil {
@@ -254,7 +254,7 @@ func (m *Machine) complete(own location, all []location) error {
 	c := m.Common
 	m.Alone = len(all) == 1 && all[0].name == m.Name &&
 		len(c.Join)+len(m.JoinAt)+len(c.Acceptors)+len(c.Learners) == 0
-	c.GossipListen = UsualForm(c.GossipListen, c.GossipListen)
+	c.GossipListen = NormalizeAddress(c.GossipListen, c.GossipListen)
 	_, gossipPort, _ := HostPort("--gossip-listen", c.GossipListen) // Settings.Check reports an invalid address
 	for _, address := range m.JoinAt {
 		p, err := parseLocation("Config.Join", "", Trim(address))

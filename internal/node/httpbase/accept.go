@@ -60,8 +60,8 @@ func (o Opener) Open(ctx context.Context, raw net.Conn) (_ *Conn, err error) {
 			_ = raw.Close()
 		}
 	}()
-	c := &Conn{Conn: raw, Held: budget.ConnectionOf(raw), First: make([]byte, o.FirstBytes)}
-	if err := c.readFirst(c.Held.FirstTimeout(o.Timeout)); err != nil || o.Secure == nil {
+	c := &Conn{Conn: raw, BudgetEntry: budget.ConnectionOf(raw), First: make([]byte, o.FirstBytes)}
+	if err := c.readFirst(c.BudgetEntry.FirstTimeout(o.Timeout)); err != nil || o.Secure == nil {
 		return c, err
 	}
 	if c.TLS, c.Names, err = o.Secure(raw, c.First); err != nil || c.TLS == nil {
@@ -74,10 +74,10 @@ func (o Opener) Open(ctx context.Context, raw net.Conn) (_ *Conn, err error) {
 // Conn is a connection of an Opener.
 type Conn struct {
 	net.Conn
-	TLS   *tlsnet.Conn       // nil without TLS
-	Names certs.Names        // of the peer's certificate
-	Held  *budget.Connection // the connection's entry in the budget
-	First []byte             // the first bytes, already read; Read returns them again
+	TLS         *tlsnet.Conn       // nil without TLS
+	Names       certs.Names        // of the peer's certificate
+	BudgetEntry *budget.Connection // the connection's entry in the budget
+	First       []byte             // the first bytes, already read; Read returns them again
 }
 
 func (c *Conn) readFirst(timeout time.Duration) error {

@@ -57,7 +57,7 @@ func TestOpenClosesASilentConnection(t *testing.T) {
 func TestOpenKeepsTheFirstBytesAndTheSocket(t *testing.T) {
 	inner, err := net.Listen("tcp", "127.0.0.1:0")
 	testutil.Must(t, err)
-	l := LimitConnections(inner, ConnectionLimits{Most: 2})
+	l := LimitConnections(inner, ConnectionLimits{MaxOpen: 2})
 	defer l.Close()
 	caller, err := net.Dial("tcp", inner.Addr().String())
 	testutil.Must(t, err)

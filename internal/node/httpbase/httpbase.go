@@ -8,8 +8,8 @@ import (
 )
 
 const (
-	// FewBytes bounds the size of a request's header, and of a body that holds no value.
-	FewBytes = 64 << 10
+	// SmallRequestBytes bounds the size of a request's header, and of a body that holds no value.
+	SmallRequestBytes = 64 << 10
 	// PartBytes is the maximum number of bytes written under one deadline.
 	PartBytes = 64 << 10
 )

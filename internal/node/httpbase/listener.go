@@ -12,8 +12,8 @@ import (
 
 // ConnectionLimits limits the connections that a listener accepts. Further connections wait. See budget.Port.
 type ConnectionLimits struct {
-	Most   int // the maximum number of open connections
-	Budget budget.Budget
+	MaxOpen int // the maximum number of open connections
+	Budget  budget.Budget
 }
 
 // limitedListener enforces ConnectionLimits. Unlike that of golang.org/x/net/netutil, it lets Innermost find the TCP
@@ -29,7 +29,7 @@ type limitedListener struct {
 // LimitConnections returns a listener that keeps within limits.
 func LimitConnections(l net.Listener, limits ConnectionLimits) net.Listener {
 	ctx, stop := context.WithCancel(context.Background())
-	return &limitedListener{l, limits, limits.Budget.NewPort(limits.Most), ctx, stop}
+	return &limitedListener{l, limits, limits.Budget.NewPort(limits.MaxOpen), ctx, stop}
 }
 
 func (l *limitedListener) Accept() (net.Conn, error) {

@@ -12,7 +12,7 @@ func TestConnectionToAFullListenerIsAcceptedWhenAnotherCloses(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	l := LimitConnections(inner, ConnectionLimits{Most: 2})
+	l := LimitConnections(inner, ConnectionLimits{MaxOpen: 2})
 	accepted := make(chan net.Conn, 9)
 	acceptErr := make(chan error, 1)
 	go func() {

@@ -14,7 +14,7 @@ import (
 // only peers, probes and lease renewals. See budget.Port.
 func IsSurplus(c *gin.Context) bool {
 	conn := connOf(c.Request.Context())
-	return conn != nil && conn.Held.IsSurplus()
+	return conn != nil && conn.BudgetEntry.IsSurplus()
 }
 
 // TicketOf returns the request's ticket: its reservation in the process's memory budget. The middleware InParts has

@@ -79,7 +79,7 @@ func (s *Server) checkSender(peer certs.Names, e paxos.Envelope) error {
 		return nil
 	}
 	for _, n := range peer.Nodes {
-		if (e.From == "" || e.From == n.ID) && transport.Sends(n.Role, e.Message.Kind()) {
+		if (e.From == "" || e.From == n.ID) && transport.RoleSends(n.Role, e.Message.Kind()) {
 			return nil
 		}
 	}
@@ -124,7 +124,7 @@ func (s *Server) checkCaller(r *http.Request) error {
 		return err
 	}
 	// A web page cannot ask for a stream between nodes, because browsers set Upgrade themselves.
-	return s.port.Guard.Refuse(r, httpio.StreamAsked(r) != "")
+	return s.port.Guard.Refuse(r, httpio.RequestedStream(r) != "")
 }
 
 // probePaths follow the node's own --tls-require, not the cluster's. A pod's probes change together with that flag, so

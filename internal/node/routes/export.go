@@ -191,7 +191,7 @@ func (s *Server) writeState(c *gin.Context, write func(paxos.State, io.Writer) (
 func (s *Server) putArchive(c *gin.Context) error {
 	const hint = "paxosctl backup --follow sends this request"
 	var report api.Archive
-	if err := httpio.ReadJSON(c, httpbase.FewBytes, &report, hint); err != nil {
+	if err := httpio.ReadJSON(c, httpbase.SmallRequestBytes, &report, hint); err != nil {
 		return err
 	}
 	if report.Place == "" || report.Age < 0 {
@@ -204,11 +204,11 @@ func (s *Server) putArchive(c *gin.Context) error {
 		return err
 	}
 	var recorded bool
-	if err := s.inspectWhileBusy(c.Request.Context(), func() { recorded = s.role.Archives.Note(report) }); err != nil {
+	if err := s.inspectWhileBusy(c.Request.Context(), func() { recorded = s.role.Archives.Record(report) }); err != nil {
 		return err
 	} else if !recorded {
 		return httpbase.NewProblem("too-many-archives", http.StatusConflict,
-			fmt.Sprintf("%s knows of %d other archives", s.Settings.ID, node.MostArchives),
+			fmt.Sprintf("%s knows of %d other archives", s.Settings.ID, node.MaxArchives),
 			"stop the follower of one of them")
 	}
 	return httpio.Reply(c, http.StatusOK, struct{}{})

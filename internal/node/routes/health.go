@@ -85,7 +85,7 @@ func (s *Server) getHealth(c *gin.Context) error {
 		h.Status, h.Why = "full", h.Disk.Why
 	}
 	if identity := s.links.Hub.Dialer.Identity; identity != nil {
-		h.CertificateEnds, h.NeedsCertificate = identity.Ends(), s.Settings.TLS.NeedsCertificate()
+		h.CertificateEnds, h.NeedsCertificate = identity.Expiry(), s.Settings.TLS.NeedsCertificate()
 		h.TLSRequire, h.TLSEnforced = string(s.Settings.TLS.Require), string(s.Settings.TLS.Enforced())
 	}
 	if s.role.ClusterVersion != nil {
@@ -185,16 +185,16 @@ func (s *Server) checkReadyz(ctx context.Context) error {
 // node may still seem to work.
 func (s *Server) checkCertificate() error {
 	identity := s.links.Hub.Dialer.Identity
-	if identity == nil || time.Now().Before(identity.Ends()) {
+	if identity == nil || time.Now().Before(identity.Expiry()) {
 		return nil
 	}
 	return httpbase.NewProblem("unavailable", http.StatusServiceUnavailable,
-		fmt.Sprintf("the certificate of %s expired at %s", s.Settings.ID, identity.Ends().UTC().Format(time.RFC3339)),
+		fmt.Sprintf("the certificate of %s expired at %s", s.Settings.ID, identity.Expiry().UTC().Format(time.RFC3339)),
 		"renew it (paxosctl certs renew); the node reads the new file without a restart")
 }
 
 // checkConnections returns an error if the node is a client service that refuses the requests of new connections.
-func (s *Server) checkConnections() error { return Judgement{Obstacle: s.whyNoConnections()}.Err() }
+func (s *Server) checkConnections() error { return WriteStatus{Obstacle: s.whyNoConnections()}.Err() }
 
 func (s *Server) whyNoConnections() string {
 	if lack := s.Budget.Lacks(); lack != "" && s.role.Session != nil {
@@ -245,7 +245,7 @@ func (s *Server) CheckReady(ctx context.Context) error {
 		return httpbase.NewProblem("mute", http.StatusServiceUnavailable, mute,
 			"this acceptor does not vote; the cluster works while a quorum of the others is left")
 	case s.IsIsolated():
-		return Judgement{Obstacle: fmt.Sprintf("%s %s", s.Settings.ID, paxos.IsIsolated)}.Err()
+		return WriteStatus{Obstacle: fmt.Sprintf("%s %s", s.Settings.ID, paxos.IsIsolated)}.Err()
 	case starting != "":
 		return httpbase.NewProblem("starting", http.StatusServiceUnavailable, starting,
 			"it already answers some requests; see /health")
@@ -317,7 +317,7 @@ func (s *Server) postGossip(c *gin.Context) error {
 	var request struct {
 		Join []string `json:"join"`
 	}
-	if err := httpio.ReadJSON(c, httpbase.FewBytes, &request, hint); err != nil {
+	if err := httpio.ReadJSON(c, httpbase.SmallRequestBytes, &request, hint); err != nil {
 		return err
 	}
 	switch n := len(request.Join); {

@@ -40,7 +40,7 @@ func (s *Server) initRoute(g Group, path string) {
 		if err != nil {
 			return err
 		}
-		if !httpio.AsksStream(c) {
+		if !httpio.RequestsStream(c) {
 			if err := s.checkInit(c.Request.Context(), timeout, force); err != nil {
 				return err
 			}

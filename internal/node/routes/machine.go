@@ -198,7 +198,7 @@ func (p Probes) NewServer() *http.Server {
 		}
 	})
 	return &http.Server{Handler: mux, ReadTimeout: probeTimeout, WriteTimeout: probeTimeout,
-		MaxHeaderBytes: httpbase.FewBytes}
+		MaxHeaderBytes: httpbase.SmallRequestBytes}
 }
 
 var errStarting = httpbase.NewProblem("starting", http.StatusServiceUnavailable,

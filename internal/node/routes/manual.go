@@ -254,7 +254,7 @@ func (s *Server) checkContent(m paxos.Message) error {
 
 func (s *Server) checkCommands(commands []paxos.Command) error {
 	for _, c := range commands {
-		if c.Session != 0 && s.role.Rules.Raises(c.Body) { // nodes of the previous release might stop
+		if c.Session != 0 && s.role.Rules.IsRaise(c.Body) { // nodes of the previous release might stop
 			return errors.New("only learners raise the cluster version; ask one at POST /version")
 		}
 		if err := checkName("client", c.Client); err != nil {

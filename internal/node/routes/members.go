@@ -97,7 +97,7 @@ func sizesWarning(set *paxos.Set) string {
 // postMembers proposes a change of members, and answers when the change is in the log.
 func (s *Server) postMembers(c *gin.Context) error {
 	var request api.MemberChange
-	if err := httpio.ReadJSON(c, httpbase.FewBytes, &request, membersHint); err != nil {
+	if err := httpio.ReadJSON(c, httpbase.SmallRequestBytes, &request, membersHint); err != nil {
 		return err
 	}
 	timeout, err := s.ParseTimeout(c)
@@ -264,7 +264,7 @@ func (s *Server) postRetire(c *gin.Context) error {
 
 func (s *Server) postRecover(c *gin.Context) error {
 	var request api.RecoveryStep
-	if err := httpio.ReadJSON(c, httpbase.FewBytes, &request, recoverHint); err != nil {
+	if err := httpio.ReadJSON(c, httpbase.SmallRequestBytes, &request, recoverHint); err != nil {
 		return err
 	}
 	switch {

@@ -42,7 +42,7 @@ func (s *Server) messageRoutes(g Group, kinds ...paxos.Kind) {
 // message returns the handler of a message's route. It accepts JSON, the binary form, and the upgrade to a stream.
 func (s *Server) message(kind paxos.Kind) httpio.Handler {
 	return func(c *gin.Context) error {
-		if httpio.AsksStream(c) {
+		if httpio.RequestsStream(c) {
 			return s.openStream(c)
 		}
 		binary := strings.HasPrefix(c.Request.Header.Get("Content-Type"), httpio.BinaryForm)
@@ -243,10 +243,10 @@ func (s *Server) openStream(c *gin.Context) error {
 	if err := s.links.Hub.CheckVersions(peer, header); err != nil {
 		return httpbase.NewProblem("wrong-release", http.StatusConflict, err.Error(), "docs/operate/upgrade.md")
 	}
-	if err := s.links.Hub.HearRule(peer, role, header); err != nil {
+	if err := s.links.Hub.AdoptRule(peer, role, header); err != nil {
 		return httpio.BadRequest(err, "")
 	}
-	if err := s.links.Hub.HearLives(role, header); err != nil {
+	if err := s.links.Hub.ReceiveLives(role, header); err != nil {
 		return httpio.BadRequest(err, "")
 	}
 	c.Status(http.StatusSwitchingProtocols)

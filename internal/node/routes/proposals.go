@@ -95,7 +95,7 @@ func (s *Server) refusalError(m paxos.Refused) error {
 			Detail: "the proposer stopped leading before the command was chosen: its outcome is unknown",
 			Hint:   "send it again with the same session and sequence, or the same key"}
 	case m.Reason != paxos.NotLeading:
-		return serve.Refused(m.Reason, int(m.Answering), int(m.Needed))
+		return serve.NotAppliedError(m.Reason, int(m.Answering), int(m.Needed))
 	}
 	p := httpbase.NewProblem("not-leading", http.StatusMisdirectedRequest,
 		fmt.Sprintf("%s does not lead", s.Settings.ID),

@@ -80,7 +80,7 @@ func New(e *httpio.Endpoint, role Role, links Links, port Port) *Server {
 		ReadHeaderTimeout: headerTimeout,
 		ReadTimeout:       bodyTimeout,
 		IdleTimeout:       idleTimeout,
-		MaxHeaderBytes:    httpbase.FewBytes,
+		MaxHeaderBytes:    httpbase.SmallRequestBytes,
 		ErrorLog:          port.Faults.Logger(),
 		ConnContext:       httpio.WithConn,
 	}
@@ -114,7 +114,7 @@ func (s *Server) accept(ctx context.Context, l net.Listener, conns *httpbase.Que
 	if s.links.Hub.Dialer.Identity != nil {
 		opener.Secure = s.secure
 	}
-	l = httpbase.LimitConnections(l, httpbase.ConnectionLimits{Most: s.Settings.MaxConnections, Budget: s.Budget})
+	l = httpbase.LimitConnections(l, httpbase.ConnectionLimits{MaxOpen: s.Settings.MaxConnections, Budget: s.Budget})
 	return httpbase.AcceptEach(ctx, l, s.port.Faults.AcceptFailed, func(raw net.Conn) {
 		if c, err := opener.Open(ctx, raw); err == nil {
 			conns.Put(c)

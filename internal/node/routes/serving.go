@@ -16,10 +16,10 @@ import (
 	"paxos/proposer"
 )
 
-// Judgement says whether a process serves writes. All health reports derive from it: /health, /machine/readyz, the
+// WriteStatus says whether a process serves writes. All health reports derive from it: /health, /machine/readyz, the
 // reports to systemd, and the status in etcd's and Consul's APIs. It is based on the protocol's messages, never on
 // gossip. A full disk is not an obstacle, because users must still be able to delete keys.
-type Judgement struct {
+type WriteStatus struct {
 	Obstacle string       // why writes fail, or ""
 	Leader   paxos.NodeID // "" if there is an obstacle
 	// Partial is set if the process has only a learner. No leader sends to a learner, so it may miss an obstacle.
@@ -29,7 +29,7 @@ type Judgement struct {
 
 	// withLearner is set if the only obstacle is that no learner reports. It is the status to use if a learner turns
 	// out to be applying commands (see JudgeUnderLoad).
-	withLearner *Judgement
+	withLearner *WriteStatus
 }
 
 const (
@@ -45,57 +45,57 @@ const (
 var reportingRoles = []paxos.RoleName{paxos.ClientRole, paxos.AcceptorRole, paxos.ProposerRole, paxos.LearnerRole}
 
 // Judge returns the write status of this node's process. It must not be called from a node's loop.
-func (s *Server) Judge(ctx context.Context) Judgement {
+func (s *Server) Judge(ctx context.Context) WriteStatus {
 	if s.port.Host != nil {
 		return HostHealth{s.port.Host}.Judge(ctx)
 	}
 	return s.roleWriteStatus(ctx)
 }
 
-// Judging returns the node whose write status stands for the machine.
-func (h HostHealth) Judging() HostNode {
+// ReportingNode returns the node whose write status stands for the machine.
+func (h HostHealth) ReportingNode() HostNode {
 	return slices.MinFunc(h.Nodes(), func(a, b HostNode) int {
 		return slices.Index(reportingRoles, a.Role) - slices.Index(reportingRoles, b.Role)
 	})
 }
 
 // Judge returns the machine's write status.
-func (h HostHealth) Judge(ctx context.Context) Judgement {
-	n := h.Judging()
+func (h HostHealth) Judge(ctx context.Context) WriteStatus {
+	n := h.ReportingNode()
 	if n.Server == nil {
-		return Judgement{Obstacle: fmt.Sprintf("%s does not run yet", n.ID)}
+		return WriteStatus{Obstacle: fmt.Sprintf("%s does not run yet", n.ID)}
 	}
 	return n.Server.roleWriteStatus(ctx)
 }
 
-func (s *Server) roleWriteStatus(ctx context.Context) Judgement {
+func (s *Server) roleWriteStatus(ctx context.Context) WriteStatus {
 	ctx, cancel := context.WithTimeout(ctx, statusTimeout)
 	defer cancel()
-	result := make(chan Judgement, 1)
+	result := make(chan WriteStatus, 1)
 	if s.Loop.Inspect(ctx, func() { result <- s.writeStatusInLoop() }) != nil {
-		return Judgement{Obstacle: fmt.Sprintf("the loop of %s does not respond", s.Settings.ID)}
+		return WriteStatus{Obstacle: fmt.Sprintf("the loop of %s does not respond", s.Settings.ID)}
 	}
 	return <-result
 }
 
-func (s *Server) writeStatusInLoop() Judgement {
+func (s *Server) writeStatusInLoop() WriteStatus {
 	var leader paxos.NodeID
 	switch p := s.role; {
 	case s.role.Core().Header().Cluster.IsZero():
-		return Judgement{Obstacle: noCluster + s.strangerAtSeed()}
+		return WriteStatus{Obstacle: noCluster + s.strangerAtSeed()}
 	case s.IsIsolated():
-		return Judgement{Obstacle: fmt.Sprintf("%s %s", s.Settings.ID, paxos.IsIsolated)}
+		return WriteStatus{Obstacle: fmt.Sprintf("%s %s", s.Settings.ID, paxos.IsIsolated)}
 	case p.Session != nil:
 		contact := p.Session.Status().Contact
-		serving := Judgement{Leader: contact.Leader, QuorumHasRoom: !contact.Full}
+		serving := WriteStatus{Leader: contact.Leader, QuorumHasRoom: !contact.Full}
 		if contact.Problem == session.NoLearner {
-			return Judgement{Obstacle: contact.Why(), withLearner: new(serving)}
+			return WriteStatus{Obstacle: contact.Why(), withLearner: new(serving)}
 		} else if !contact.OK() {
-			return Judgement{Obstacle: contact.Why()}
+			return WriteStatus{Obstacle: contact.Why()}
 		}
 		return serving
 	case p.Learner != nil:
-		return Judgement{Partial: true}
+		return WriteStatus{Partial: true}
 	case p.Proposer != nil:
 		leader = p.Proposer.Status().Leader
 	default:
@@ -105,13 +105,13 @@ func (s *Server) writeStatusInLoop() Judgement {
 		}
 	}
 	if leader == "" {
-		return Judgement{Obstacle: fmt.Sprintf("%s hears of no leader", s.Settings.ID)}
+		return WriteStatus{Obstacle: fmt.Sprintf("%s hears of no leader", s.Settings.ID)}
 	}
-	return Judgement{Leader: leader}
+	return WriteStatus{Leader: leader}
 }
 
 // Err returns the obstacle as a problem, or nil.
-func (j Judgement) Err() error {
+func (j WriteStatus) Err() error {
 	if j.Obstacle == "" {
 		return nil
 	}
@@ -194,7 +194,7 @@ func (s *Server) awaitProgress(ctx context.Context) bool {
 
 // JudgeUnderLoad is like Judge. But if the only obstacle is a replica's silent learner, it waits to see whether that
 // learner is applying commands.
-func (h HostHealth) JudgeUnderLoad(ctx context.Context) Judgement {
+func (h HostHealth) JudgeUnderLoad(ctx context.Context) WriteStatus {
 	j, nodes := h.Judge(ctx), h.Nodes()
 	i := slices.IndexFunc(nodes, func(n HostNode) bool { return n.Server != nil && n.Server.replica != nil })
 	if i < 0 {

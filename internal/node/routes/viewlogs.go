@@ -83,7 +83,7 @@ func (v eventQuery) wants(e *paxos.Event) bool {
 }
 
 // selectEvents returns the events that match v. skipped counts, by kind, the older events that exceed the limit.
-func (s *Server) selectEvents(v eventQuery) (events []node.Stamped, last, lost uint64,
+func (s *Server) selectEvents(v eventQuery) (events []node.StampedEvent, last, lost uint64,
 	skipped map[paxos.EventKind]int) {
 	var counts [1 << 8]int
 	events, last, lost = s.Loop.Events(v.since, v.limit, v.latest, func(e *paxos.Event) bool {
@@ -145,7 +145,7 @@ func (v eventQuery) contentType() string {
 }
 
 // followLogs writes events as they come until the reader goes away.
-func (s *Server) followLogs(c *gin.Context, v eventQuery, events []node.Stamped) {
+func (s *Server) followLogs(c *gin.Context, v eventQuery, events []node.StampedEvent) {
 	c.Header("Content-Type", v.contentType())
 	c.Status(http.StatusOK)
 	ticker := time.NewTicker(followEvery)
@@ -168,7 +168,7 @@ func (s *Server) followLogs(c *gin.Context, v eventQuery, events []node.Stamped)
 	}
 }
 
-func (s *Server) formatEvents(v eventQuery, events []node.Stamped) []byte {
+func (s *Server) formatEvents(v eventQuery, events []node.StampedEvent) []byte {
 	var b bytes.Buffer
 	for _, e := range events {
 		if v.format == "text" {
@@ -184,7 +184,7 @@ func (s *Server) formatEvents(v eventQuery, events []node.Stamped) []byte {
 	return b.Bytes()
 }
 
-func (s *Server) toAPIEvent(e node.Stamped) api.Event {
+func (s *Server) toAPIEvent(e node.StampedEvent) api.Event {
 	event := api.Event{Number: paxos.Number(e.Number), Time: e.At.UTC().Format("2006-01-02T15:04:05.000000Z"),
 		Node: s.Settings.ID, Kind: e.Kind.String(), Peer: e.Peer, Slot: e.Slot, Count: e.Count}
 	if !e.Ballot.IsZero() {
@@ -198,7 +198,7 @@ func (s *Server) toAPIEvent(e node.Stamped) api.Event {
 
 // writeEventLine writes an event as a line of text. The event's number comes first, so that a script can ask for later
 // events.
-func (s *Server) writeEventLine(b *bytes.Buffer, e node.Stamped) {
+func (s *Server) writeEventLine(b *bytes.Buffer, e node.StampedEvent) {
 	fmt.Fprintf(b, "%d %s %s %s", e.Number, e.At.UTC().Format("15:04:05.000"), s.Settings.ID, e.Kind)
 	if e.Peer != "" {
 		fmt.Fprintf(b, " peer=%s", e.Peer)

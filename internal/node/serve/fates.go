@@ -7,15 +7,15 @@ import (
 	"paxos/paxos"
 )
 
-// FateError returns the error for a submitted command, or nil if the command is applied or still pending. settled.Fate
+// OutcomeError returns the error for a submitted command, or nil if the command is applied or still pending. settled.Fate
 // says what became of the command, and settled.Outcome.Verdict how the state machine treated it. key is the command's
 // idempotency key, or "".
-func FateError(settled *paxos.Settled, key string) *Error {
+func OutcomeError(settled *paxos.Settled, key string) *Error {
 	switch settled.Fate {
 	case paxos.FatePending:
 		return nil
 	case paxos.FateNotApplied:
-		e := Refused(settled.Reason, settled.Answering, settled.Needed)
+		e := NotAppliedError(settled.Reason, settled.Answering, settled.Needed)
 		if key != "" && !strings.HasPrefix(key, paxos.CallKeyPrefix) {
 			// An earlier request may have used the same key, without this node knowing.
 			e.Hint += "; if it was sent before with this key, that copy may be applied: see " +
@@ -55,8 +55,8 @@ func verdictError(settled *paxos.Settled) *Error {
 	return NewError(Confirmed, "this command was settled earlier, and its result is no longer stored", "")
 }
 
-// Refused returns the error for a command that was certainly not applied.
-func Refused(reason paxos.Reason, answering, needed int) *Error {
+// NotAppliedError returns the error for a command that was certainly not applied.
+func NotAppliedError(reason paxos.Reason, answering, needed int) *Error {
 	e := NewError(NotApplied, "", "it was not applied; send it again")
 	e.Reason = reason
 	switch reason {

@@ -11,10 +11,10 @@ import (
 	"paxos/paxos"
 )
 
-// Requests are held back only while at least HoldFrom are unanswered, and only until HoldMost have been collected.
+// Requests are held back only while at least HoldThreshold are unanswered, and only until MaxHeld have been collected.
 const (
-	HoldFrom = 8
-	HoldMost = 64
+	HoldThreshold = 8
+	MaxHeld       = 64
 )
 
 // Gatherer collects requests until the loop's next turn, and then passes them to the loop as questions (messages that
@@ -27,7 +27,7 @@ type Gatherer[T any] struct {
 	questions func(to []node.Question, list []T) []node.Question
 	// refuse answers a question that the loop did not take.
 	refuse func(node.Question, error)
-	// HoldsAll holds any number of requests back while HoldMost are unanswered. It is for reads: they arrive in
+	// HoldsAll holds any number of requests back while MaxHeld are unanswered. It is for reads: they arrive in
 	// batches of that size, and one query serves any number of them.
 	HoldsAll bool
 
@@ -64,10 +64,10 @@ func (g *Gatherer[T]) Queued() int {
 // Requests wait while 8 or more are in flight, for 50 µs per request in flight and 5 ms at most. So the delay depends
 // on the load, not on the network. They are released sooner when their number reaches 64, or the number in flight.
 func (g *Gatherer[T]) shouldHold(requests int) bool {
-	if g.HoldsAll && g.unanswered >= HoldMost {
+	if g.HoldsAll && g.unanswered >= MaxHeld {
 		return true
 	}
-	return g.unanswered >= HoldFrom && requests < min(g.unanswered, HoldMost)
+	return g.unanswered >= HoldThreshold && requests < min(g.unanswered, MaxHeld)
 }
 
 // schedule asks the loop to call gather, and reports whether it will. The caller must hold g.mu.
@@ -106,7 +106,7 @@ func (g *Gatherer[T]) Add(ctx context.Context, timeout time.Duration, requests i
 	g.mu.Lock()
 	hold := !g.scheduled && len(list) == 1 && g.shouldHold(g.queued+requests)
 	if hold && len(g.pending) == 0 {
-		g.holdTimer.Reset(calls.Hold(g.unanswered))
+		g.holdTimer.Reset(calls.BatchDelay(g.unanswered))
 	}
 	if hold || g.schedule() {
 		g.pending, g.queued = append(g.pending, list...), g.queued+requests
@@ -150,5 +150,5 @@ func RefuseSubmit(q node.Question, err error) {
 	if errors.Is(err, node.ErrStopped) {
 		refused.Reason = paxos.Stopping
 	}
-	q.Told(paxos.Envelope{Message: refused}, nil)
+	q.Callback(paxos.Envelope{Message: refused}, nil)
 }

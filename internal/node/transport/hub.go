@@ -35,7 +35,7 @@ type Hub struct {
 	// Memory holds the lives (each disk's counts of starts and records) that an acceptor reports in its handshakes.
 	// Remember, which may block, passes the lives in a peer's handshake to a proposer or a learner. Each is nil for the
 	// other roles. Set them before the first Send.
-	Memory   *Memory
+	Memory   *LifeStore
 	Remember func(paxos.Remembered) error
 
 	self   paxos.NodeID

@@ -208,10 +208,10 @@ func (l *link) upgrade(s *stream, address, endpoint string) error {
 	if err := l.hub.checkAnswer(l.to, response.Header); err != nil {
 		return err
 	}
-	if err := l.hub.HearRule(l.to, s.Role, response.Header); err != nil {
+	if err := l.hub.AdoptRule(l.to, s.Role, response.Header); err != nil {
 		return err
 	}
-	if err := l.hub.HearLives(s.Role, response.Header); err != nil {
+	if err := l.hub.ReceiveLives(s.Role, response.Header); err != nil {
 		return err
 	}
 	s.Start = response.Header.Get(HeaderStart)

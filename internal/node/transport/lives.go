@@ -18,15 +18,15 @@ const (
 	HeaderOtherLives = "Paxos-Other-Lives"
 )
 
-// Memory holds the lives of the acceptors' disks, as a process has seen them. The zero value is ready to use, and any
+// LifeStore holds the lives of the acceptors' disks, as a process has seen them. The zero value is ready to use, and any
 // goroutine may use it.
-type Memory struct {
+type LifeStore struct {
 	mu    sync.Mutex
 	lives paxos.Lives
 }
 
 // Hear records the Life in a message that a node of this process has received, if c lists the sender's disk.
-func (m *Memory) Hear(e paxos.Envelope, c *paxos.Configuration) {
+func (m *LifeStore) Hear(e paxos.Envelope, c *paxos.Configuration) {
 	store, life := paxos.LifeIn(e.Message)
 	if disk := (paxos.StoreOf{Acceptor: e.From, Store: store}); life.Starts > 0 && c != nil && c.Lists(disk) {
 		m.Remember(paxos.Remembered{Disk: disk, Life: life})
@@ -34,14 +34,14 @@ func (m *Memory) Hear(e paxos.Envelope, c *paxos.Configuration) {
 }
 
 // Remember records a life that was seen earlier, or by another node.
-func (m *Memory) Remember(r paxos.Remembered) {
+func (m *LifeStore) Remember(r paxos.Remembered) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	m.lives.Remember(r)
 }
 
 // All returns all recorded lives.
-func (m *Memory) All() []paxos.Remembered {
+func (m *LifeStore) All() []paxos.Remembered {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	return m.lives.All()
@@ -65,9 +65,9 @@ func (h *Hub) setLifeHeaders(peer paxos.NodeID, header http.Header) {
 	}
 }
 
-// HearLives passes the lives in an acceptor's handshake to this node. Call it before the stream carries any message.
+// ReceiveLives passes the lives in an acceptor's handshake to this node. Call it before the stream carries any message.
 // role is the role in the peer's certificate, or "" without TLS.
-func (h *Hub) HearLives(role paxos.RoleName, header http.Header) error {
+func (h *Hub) ReceiveLives(role paxos.RoleName, header http.Header) error {
 	if h.Remember == nil || role != "" && role != paxos.AcceptorRole {
 		return nil
 	}

@@ -15,7 +15,7 @@ func TestAcceptorReportsItsViewOfAllDisks(t *testing.T) {
 	acceptor, proposer := newMachineHub(t, new(Machine), "m2-acceptor", nil),
 		newMachineHub(t, new(Machine), "m1-proposer", nil)
 	var received []paxos.Remembered
-	acceptor.Memory, proposer.Remember = new(Memory), func(r paxos.Remembered) error {
+	acceptor.Memory, proposer.Remember = new(LifeStore), func(r paxos.Remembered) error {
 		received = append(received, r)
 		return nil
 	}
@@ -29,14 +29,14 @@ func TestAcceptorReportsItsViewOfAllDisks(t *testing.T) {
 	}
 	header := http.Header{}
 	acceptor.setLifeHeaders("m1-proposer", header)
-	testutil.Must(t, proposer.HearLives(paxos.ClientRole, header), proposer.HearLives(paxos.AcceptorRole, header))
+	testutil.Must(t, proposer.ReceiveLives(paxos.ClientRole, header), proposer.ReceiveLives(paxos.AcceptorRole, header))
 	if !slices.Equal(received, []paxos.Remembered{{Disk: sameMachine, Life: life}, {Disk: third, Life: life}}) {
 		t.Errorf("the proposer received %+v, want the two listed disks", received)
 	}
 	if got := header.Values(HeaderLife); len(got) != 1 {
 		t.Errorf("%s = %q, want only the receiver's machine, as the previous release requires", HeaderLife, got)
 	}
-	if header.Set(HeaderOtherLives, "{"); proposer.HearLives("", header) == nil {
+	if header.Set(HeaderOtherLives, "{"); proposer.ReceiveLives("", header) == nil {
 		t.Error("a damaged header was accepted")
 	}
 }

@@ -21,7 +21,7 @@ var kindsByRole = map[paxos.RoleName][]paxos.Kind{
 	paxos.ClientRole: {paxos.KindSurvey, paxos.KindPropose, paxos.KindLocate},
 }
 
-// Sends reports whether nodes of this role send messages of this kind.
-func Sends(role paxos.RoleName, kind paxos.Kind) bool {
+// RoleSends reports whether nodes of this role send messages of this kind.
+func RoleSends(role paxos.RoleName, kind paxos.Kind) bool {
 	return slices.Contains(kindsByRole[role], kind)
 }

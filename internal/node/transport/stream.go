@@ -131,7 +131,7 @@ func (s *stream) read() error {
 			return fmt.Errorf("the stream of %s carries a message from %q", s.Peer, string(e.From))
 		}
 		kind := e.Message.Kind()
-		if s.Role != "" && !Sends(s.Role, kind) {
+		if s.Role != "" && !RoleSends(s.Role, kind) {
 			return fmt.Errorf("%s is a %s by its certificate and may not send %s", s.Peer, s.Role, kind)
 		}
 		isFromLeader := kind == paxos.KindHeartbeat || kind == paxos.KindPrepare

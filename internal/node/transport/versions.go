@@ -38,9 +38,9 @@ func (h *Hub) Version() paxos.Number {
 	return max(h.versions.cluster, paxos.FirstVersion)
 }
 
-// Newer returns a *paxos.NewerError once a dialled peer has reported a version that this node cannot read. Incoming
+// NewerVersionError returns a *paxos.NewerError once a dialled peer has reported a version that this node cannot read. Incoming
 // requests do not count, because anybody can send one.
-func (h *Hub) Newer() error {
+func (h *Hub) NewerVersionError() error {
 	h.versions.mu.Lock()
 	defer h.versions.mu.Unlock()
 	return h.versions.newer
@@ -57,9 +57,9 @@ func (h *Hub) checkAnswer(peer paxos.NodeID, header http.Header) error {
 	return err
 }
 
-// Reads returns, for each peer with an open stream, the newest cluster version that the peer can read. It omits other
+// PeerVersions returns, for each peer with an open stream, the newest cluster version that the peer can read. It omits other
 // nodes, because a node that is down may come back with any release.
-func (h *Hub) Reads() map[paxos.NodeID]paxos.Number {
+func (h *Hub) PeerVersions() map[paxos.NodeID]paxos.Number {
 	open := map[paxos.NodeID]paxos.Number{}
 	for _, id := range h.Streams() {
 		open[id] = 0
@@ -72,8 +72,8 @@ func (h *Hub) Reads() map[paxos.NodeID]paxos.Number {
 	return open
 }
 
-// Greet opens an outgoing stream to a node unless one exists, to learn which version the node can read.
-func (h *Hub) Greet(to paxos.NodeID) {
+// EnsureStream opens an outgoing stream to a node unless one exists, to learn which version the node can read.
+func (h *Hub) EnsureStream(to paxos.NodeID) {
 	if h.RoleOf(to) != "" {
 		h.link(to)
 	}

@@ -40,10 +40,10 @@ func TestStreamIsRefusedUnlessBothSidesReadTheVersion(t *testing.T) {
 		h.Version() != 2 {
 		t.Errorf("a node of a newer release: %v, version %d", err, h.Version())
 	}
-	if err := h.Newer(); err != nil {
+	if err := h.NewerVersionError(); err != nil {
 		t.Errorf("an incoming request makes Newer fail: %v", err)
 	}
-	if got := h.Reads(); len(got) != 0 {
+	if got := h.PeerVersions(); len(got) != 0 {
 		t.Errorf("without streams, Reads returns %v", got)
 	}
 }
@@ -54,9 +54,9 @@ func TestPeerLearnsTheVersionFromANewStream(t *testing.T) {
 	old := newFakePeer(t, "learner1", "s", "127.0.0.1:0")
 	resolver.set("learner1", old.address())
 	h := newHub(t, resolver)
-	h.Greet("learner1")
+	h.EnsureStream("learner1")
 	old.stream(t)
-	testutil.Until(t, "the peer's version", func() bool { return h.Reads()["learner1"] == paxos.Reads })
+	testutil.Until(t, "the peer's version", func() bool { return h.PeerVersions()["learner1"] == paxos.Reads })
 	h.Raise(1)
 	if old.dials.Load() != 1 || len(h.Streams()) != 1 {
 		t.Error("the stream was reopened, although the peer knew the version")

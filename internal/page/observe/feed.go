@@ -120,7 +120,7 @@ func encodeEvent(name string, number uint64, u Update) []byte {
 
 func (u *Update) empty() bool {
 	return u.Nodes == nil && u.Events == nil && u.Skipped == nil && u.Diagnosis == nil && u.Samples == nil &&
-		u.Place == nil
+		u.Deployment == nil
 }
 
 func (u *Update) apply(change Update) {
@@ -130,8 +130,8 @@ func (u *Update) apply(change Update) {
 	if change.Diagnosis != nil {
 		u.Diagnosis = change.Diagnosis
 	}
-	if change.Place != nil {
-		u.Place = change.Place
+	if change.Deployment != nil {
+		u.Deployment = change.Deployment
 	}
 	u.Events = lastN(append(u.Events, change.Events...), keptEvents)
 	u.Samples = lastN(append(u.Samples, change.Samples...), keptSamples)

@@ -54,7 +54,7 @@ func newFeed() (*Feed, *fakeNode) {
 	n := &fakeNode{start: "first"}
 	targets := []diagnose.Target{{ID: "acceptor1", Role: paxos.AcceptorRole, Address: "node:1"}}
 	return NewFeed(&Source{Targets: func() []diagnose.Target { return targets }, HTTP: &http.Client{Transport: n},
-		Place: func() any { return "here" }}), n
+		Deployment: func() any { return "here" }}), n
 }
 
 func subscribe(t *testing.T, f *Feed) *Subscription {

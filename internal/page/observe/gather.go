@@ -79,7 +79,7 @@ func (g *collector) beginPoll(t diagnose.Target) *watchedNode {
 		g.nodes[t.ID] = w
 	}
 	if w.isPolling {
-		w.Away = cmp.Or(g.processState(t.ID), w.Away)
+		w.Unreachable = cmp.Or(g.processState(t.ID), w.Unreachable)
 		return nil
 	}
 	w.isPolling = true
@@ -116,7 +116,7 @@ func (g *collector) poll(ctx context.Context, t diagnose.Target, w *watchedNode)
 	defer g.mu.Unlock()
 	w.isPolling = false
 	if err != nil {
-		w.Away = cmp.Or(g.processState(t.ID), err.Error())
+		w.Unreachable = cmp.Or(g.processState(t.ID), err.Error())
 		return
 	}
 	if w.start != "" { // older events in the first answer do not count as skipped
@@ -156,7 +156,7 @@ func nodeOf(t diagnose.Target, s api.RoleState, timing Timing) Node {
 
 // takeChange returns the changes since the last call.
 func (g *collector) takeChange(targets []diagnose.Target) Update {
-	deployment := g.Place()
+	deployment := g.Deployment()
 	g.mu.Lock()
 	defer g.mu.Unlock()
 	change := g.pending
@@ -170,7 +170,7 @@ func (g *collector) takeChange(targets []diagnose.Target) Update {
 		change.Nodes, g.sentNodes = nodes, nodes
 	}
 	if text, _ := json.Marshal(deployment); !bytes.Equal(text, g.sentDeployment) {
-		change.Place, g.sentDeployment = deployment, text
+		change.Deployment, g.sentDeployment = deployment, text
 	}
 	return change
 }

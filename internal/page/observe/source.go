@@ -26,9 +26,9 @@ type Source struct {
 	Targets  func() []diagnose.Target
 	HTTP     *http.Client
 	Platform diagnose.Platform
-	// Place describes the platform and the active faults. The feed sends the result whenever its JSON changes.
-	Place  func() any
-	Timing Timing
+	// Deployment describes the platform and the active faults. The feed sends the result whenever its JSON changes.
+	Deployment func() any
+	Timing     Timing
 }
 
 // Timing has the settings from which an acceptor's election timer is computed.

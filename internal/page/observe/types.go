@@ -15,8 +15,8 @@ type Update struct {
 	Skipped   map[paxos.NodeID]map[string]int `json:"skipped,omitempty"`
 	Diagnosis *diagnose.Explanation           `json:"diagnosis,omitempty"`
 	Samples   []Sample                        `json:"samples,omitempty"`
-	// Place is the result of Source.Place.
-	Place any `json:"place,omitempty"`
+	// Deployment is the result of Source.Place.
+	Deployment any `json:"place,omitempty"`
 }
 
 // unknownKind stands in Update.Skipped for events that a node no longer had.
@@ -39,8 +39,8 @@ func (u *Update) skip(node paxos.NodeID, kind string, n int) {
 type Node struct {
 	ID   paxos.NodeID   `json:"node"`
 	Role paxos.RoleName `json:"role"`
-	// Away says why the node does not answer, or is "".
-	Away string `json:"away,omitempty"`
+	// Unreachable says why the node does not answer, or is "".
+	Unreachable string `json:"away,omitempty"`
 	// Phase is a proposer's phase, or an acceptor's standing.
 	Phase string `json:"phase,omitempty"`
 	// Ballot is a proposer's last ballot, or an acceptor's promise.

@@ -216,9 +216,9 @@ func (p *playback) momentBefore(evidence events) *Moment {
 	for _, t := range p.status.Nodes {
 		n := p.statesAtReset[t.ID]
 		if n.ID, n.Role, n.Held = t.ID, t.Role, p.holds.has(t.ID); p.isDown(t.ID) {
-			n.Away = string(local.Stopped)
+			n.Unreachable = string(local.Stopped)
 			if p.Faults != nil && local.StatusIn(p.Faults.Dir, t.ID) == local.Paused {
-				n.Away = string(local.Paused)
+				n.Unreachable = string(local.Paused)
 			}
 		}
 		m.Nodes = append(m.Nodes, n)

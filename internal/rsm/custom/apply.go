@@ -53,7 +53,7 @@ func (m *Machine) executeBundle(key string, o Options, bundle []byte, at paxos.O
 	switch {
 	case o.Term != 0 && !m.state.tenures.hasTerm(o.Term):
 		at.Result = refuseAll(bundle, NotLeading)
-	case m.Crowding(key) != nil:
+	case m.CheckKeyRoom(key) != nil:
 		at.Result = refuseAll(bundle, NoRoomForKey)
 	default:
 		note := rsm.KeyNote{Key: key, Outcome: at}

@@ -185,8 +185,8 @@ func Rules(maxBytes int) rsm.Rules {
 			_, bundle := unwrap(body)
 			return bundle == nil // a user's command may add data
 		},
-		Raises: rsm.Raises,
-		NoOp:   checkpointBody,
+		IsRaise: rsm.IsRaise,
+		NoOp:    checkpointBody,
 		ReadState: func(r io.Reader) (paxos.State, error) {
 			s, err := Skim(r)
 			if err != nil {

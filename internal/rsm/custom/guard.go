@@ -79,8 +79,8 @@ func NewGuard(machine any, o GuardOptions) *Guard {
 // HasOwnDisk reports whether the user's machine is a DiskMachine.
 func (g *Guard) HasOwnDisk() bool { return g.disk != nil }
 
-// SeesTime reports whether the user's machine gets the log time.
-func (g *Guard) SeesTime() bool {
+// UsesLogTime reports whether the user's machine gets the log time.
+func (g *Guard) UsesLogTime() bool {
 	_, isTimed := g.machine.(timedApplier)
 	return isTimed || g.HasOwnDisk()
 }

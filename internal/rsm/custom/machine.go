@@ -209,7 +209,7 @@ const stampInterval = 1000
 func (m *Machine) Chores(now paxos.LogTime) (bodies [][]byte) {
 	if m.needsCheckpoint && now >= m.nextCheckpointAt {
 		bodies = append(bodies, checkpointBody)
-	} else if m.guard.SeesTime() && now >= m.Time()+stampInterval {
+	} else if m.guard.UsesLogTime() && now >= m.Time()+stampInterval {
 		bodies = append(bodies, Stamp)
 	}
 	return m.AppendChores(bodies, now)

@@ -50,7 +50,7 @@ type ownState struct {
 // any that the old cluster may have issued after s, because programs use terms as fencing tokens outside the cluster.
 func (s *State) Successor(now uint64) *State {
 	next := *s
-	if next.Succeed(now); s.Version() >= paxos.TasksVersion { // the previous release may have begun this restore
+	if next.BeginNewCluster(now); s.Version() >= paxos.TasksVersion { // the previous release may have begun this restore
 		next.tenures = tenures{{Term: rsm.SkipTo(s.tenures.lastTerm(), now)}}
 	}
 	return &next

@@ -26,8 +26,8 @@ const (
 	Exposed      Mode = "exposed"
 )
 
-// Closes reports whether a cluster of such nodes refuses callers without credentials.
-func (m Mode) Closes() bool { return m == Users || m == Certificates }
+// IsClosed reports whether a cluster of such nodes refuses callers without credentials.
+func (m Mode) IsClosed() bool { return m == Users || m == Certificates }
 
 // Advice describes the two remedies for an error of CheckNewCluster.
 func Advice(isReplica bool) string {
@@ -48,7 +48,7 @@ func CheckNewCluster(nodes map[paxos.NodeID]Mode) (isClosed bool, _ error) {
 			process[0] = machine
 		}
 		switch mode := nodes[id]; {
-		case mode.Closes():
+		case mode.IsClosed():
 			closed = paxos.Union(closed, process)
 		case mode == Exposed:
 			exposed = paxos.Union(exposed, process)

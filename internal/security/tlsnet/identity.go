@@ -35,8 +35,8 @@ func Open(f Files, o Owner, warn func(error)) (*Identity, error) {
 	return i, err
 }
 
-// Ends returns the time at which the certificate or an authority in its chain expires.
-func (i *Identity) Ends() time.Time { return i.current().expiry }
+// Expiry returns the time at which the certificate or an authority in its chain expires.
+func (i *Identity) Expiry() time.Time { return i.current().expiry }
 
 func (i *Identity) current() *credentials {
 	i.mu.Lock()

@@ -262,8 +262,8 @@ func TestFilesAreReadAgainWhenTheyChange(t *testing.T) {
 			t.Helper()
 			for range 3 {
 				<-time.After(reloadEvery)
-				if !i.Ends().Equal(c.Leaf.NotAfter) {
-					t.Errorf("%s: the certificate ends at %v, want %v", what, i.Ends(), c.Leaf.NotAfter)
+				if !i.Expiry().Equal(c.Leaf.NotAfter) {
+					t.Errorf("%s: the certificate ends at %v, want %v", what, i.Expiry(), c.Leaf.NotAfter)
 				}
 			}
 			if len(warnings) != len(wantWarnings) {
@@ -301,8 +301,8 @@ func TestEtcdPortDoesNotReloadAnExpiredCertificate(t *testing.T) {
 		testutil.Must(t, err)
 		a.Write(t, dir, a.Issue(t, x509.Certificate{NotAfter: time.Now()}))
 		<-time.After(reloadEvery)
-		if time.Now().After(i.Ends()) || !strings.Contains(warnings, "has expired") {
-			t.Errorf("it ends at %v, and the log has %q", i.Ends(), warnings)
+		if time.Now().After(i.Expiry()) || !strings.Contains(warnings, "has expired") {
+			t.Errorf("it ends at %v, and the log has %q", i.Expiry(), warnings)
 		}
 	})
 }

@@ -205,7 +205,7 @@ func TestCutOffCheckerRemovesNoInstance(t *testing.T) {
 	}
 	startRegistry(t, s.Registry)
 	testutil.Until(t, "the checker reports that it is cut off",
-		func() bool { return errors.Is(s.Trouble(), errCutOff) })
+		func() bool { return errors.Is(s.Problem(), errCutOff) })
 	if list := NewTable(s.keys(Span(""))).Sorted(); len(list) != 2 {
 		t.Errorf("%d instances are left, want 2", len(list))
 	}

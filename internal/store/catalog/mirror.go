@@ -112,8 +112,8 @@ func (r *Registry) Run(ctx context.Context) {
 var errNoUser = errors.New("DNS or health checks are off, because they need a --catalog-user who may read and write " +
 	"the prefix " + Prefix)
 
-// Trouble returns why DNS or the checker do not work at this client service, or nil. An outage is not such a reason.
-func (r *Registry) Trouble() error {
+// Problem returns why DNS or the checker do not work at this client service, or nil. An outage is not such a reason.
+func (r *Registry) Problem() error {
 	return *cmp.Or(r.mirrorProblem.Load(), r.checkerProblem.Load(), new(error))
 }
 

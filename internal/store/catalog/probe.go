@@ -132,7 +132,7 @@ func probeHTTP(ctx context.Context, c Check, conn net.Conn) Result {
 		// #nosec G402 -- the registrant asks for it, and nothing of the response is kept
 		TLSClientConfig:        &tls.Config{ServerName: c.TLSServerName, InsecureSkipVerify: c.TLSSkipVerify},
 		DisableKeepAlives:      true,
-		MaxResponseHeaderBytes: MostBytes,
+		MaxResponseHeaderBytes: MaxDefinitionBytes,
 	}
 	response, err := transport.RoundTrip(request)
 	if err != nil {

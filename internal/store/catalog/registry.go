@@ -145,7 +145,7 @@ func (r *Registry) user() store.Credentials {
 
 // lacksUser reports whether the store needs users, judging by the caller, but the catalog has no working login.
 func (r *Registry) lacksUser(by store.Caller) bool {
-	return by.User != "" && (r.user() == store.Credentials{} || errors.Is(r.Trouble(), errNoUser))
+	return by.User != "" && (r.user() == store.Credentials{} || errors.Is(r.Problem(), errNoUser))
 }
 
 // changeService calls edit with a copy of the instance with an ID, and stores the result.

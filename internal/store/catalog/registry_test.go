@@ -290,7 +290,7 @@ func TestMirrorAndCheckerActAsTheCatalogsUser(t *testing.T) {
 		Permission: kv.Permission{Span: kv.Prefix(Prefix), Access: kv.MayReadWrite}})
 	s.do(kv.EnableUsers{TokenKey: strings.Repeat("k", kv.TokenKeyBytes)})
 	testutil.Until(t, "a registry without a user drops its copy", func() bool { return !s.WithTable(func(*Table) {}) })
-	testutil.Until(t, "the registry reports the missing user", func() bool { return errors.Is(s.Trouble(), errNoUser) })
+	testutil.Until(t, "the registry reports the missing user", func() bool { return errors.Is(s.Problem(), errNoUser) })
 
 	options := s.Options
 	options.User = store.Credentials{Name: "catalog", Password: "secret"}

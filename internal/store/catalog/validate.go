@@ -23,13 +23,13 @@ import (
 
 // Limits.
 const (
-	// MostBytes bounds the JSON of a Definition, without its Node.
-	MostBytes      = 64 << 10
-	maxChecks      = 16
-	maxOutputBytes = 4 << 10
-	maxNameBytes   = 256 // three escaped names fit into a key of 4 KiB
-	minPeriod      = time.Second
-	maxPeriod      = 30 * 24 * time.Hour
+	// MaxDefinitionBytes bounds the JSON of a Definition, without its Node.
+	MaxDefinitionBytes = 64 << 10
+	maxChecks          = 16
+	maxOutputBytes     = 4 << 10
+	maxNameBytes       = 256 // three escaped names fit into a key of 4 KiB
+	minPeriod          = time.Second
+	maxPeriod          = 30 * 24 * time.Hour
 )
 
 // maintenancePrefix, followed by an instance's ID, is the ID of the check that shows the instance's maintenance.
@@ -54,8 +54,8 @@ func (d *Definition) validate() error {
 			return fmt.Errorf("field CheckID: two checks have the ID %.100q", id)
 		}
 	}
-	if n := len(encode(d)) - len(encode(d.Node)); n > MostBytes {
-		return kv.Oversize("the service and its checks take %d bytes, at most %d are allowed", n, MostBytes)
+	if n := len(encode(d)) - len(encode(d.Node)); n > MaxDefinitionBytes {
+		return kv.Oversize("the service and its checks take %d bytes, at most %d are allowed", n, MaxDefinitionBytes)
 	}
 	return nil
 }

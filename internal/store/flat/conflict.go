@@ -17,7 +17,7 @@ const maxConflictPause = 50 * time.Millisecond
 
 // RetryConflicts repeats attempt while it returns ErrConflict, for at most Patience.
 func RetryConflicts(ctx context.Context, attempt func() error) error {
-	end := time.Now().Add(Patience)
+	end := time.Now().Add(RetryLimit)
 	for pause := time.Millisecond; ; pause = min(pause+time.Millisecond, maxConflictPause) {
 		err := attempt()
 		// #nosec G404 -- it only spreads load

@@ -46,7 +46,7 @@ func (s *Store) FindExport(ctx context.Context, by store.Caller) (_ store.Source
 // last answer's, again and again, until no learner has one.
 func (s *Store) askMostAdvanced(ctx context.Context, by store.Caller, q *query.Query) (a query.Answer, err error) {
 	read := store.Read{Caller: by, Freshness: store.Freshness{Consistency: store.Session}}
-	err = s.retryFor(ctx, Patience, isTemporaryOrBusy, func(time.Duration) (err error) {
+	err = s.retryFor(ctx, RetryLimit, isTemporaryOrBusy, func(time.Duration) (err error) {
 		a, err = s.Source.Query(ctx, read, q)
 		return err
 	})

@@ -151,7 +151,7 @@ func (f *feed) limitAfter(a *query.Answer) time.Duration {
 // poll asks learners for the next events, within a time limit. An answer either advances the feed, or is confirmed by a
 // quorum (see query.Feed). So a node that is cut off gets no answer, and never mistakes the cut for an idle store.
 func (f *feed) poll(limit time.Duration) (query.Answer, *query.Wanted, error) {
-	options := queryOptions{fresh: Serializable, timeout: Patience, lackedSlot: new(atomic.Bool)}
+	options := queryOptions{fresh: Serializable, timeout: RetryLimit, lackedSlot: new(atomic.Bool)}
 	ctx, cancel := f.store.contextUntilCutOff(f.ctx, func() time.Duration {
 		if options.lackedSlot.Load() { // a learner that is merely slow would have had a new revision
 			return min(limit, f.store.node.BehindAfter())

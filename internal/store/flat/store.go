@@ -29,8 +29,8 @@ import (
 )
 
 const (
-	// Patience is how long a call without a deadline is retried. etcd uses the same value.
-	Patience = 7 * time.Second
+	// RetryLimit is how long a call without a deadline is retried. etcd uses the same value.
+	RetryLimit = 7 * time.Second
 	// retryPause is the pause between two attempts.
 	retryPause = 25 * time.Millisecond
 	// fullDuration is how long the disks count as full after a write was refused for lack of space.
@@ -110,9 +110,9 @@ func CodeOf(err error) serve.Code {
 func retryTimeout(ctx context.Context) time.Duration {
 	deadline, has := ctx.Deadline()
 	if !has {
-		return Patience
+		return RetryLimit
 	}
-	return min((max(time.Until(deadline), 0)/Patience+1)*Patience, serve.MaxTimeout)
+	return min((max(time.Until(deadline), 0)/RetryLimit+1)*RetryLimit, serve.MaxTimeout)
 }
 
 // retry calls try until it succeeds, fails with an error that is not retryable, or runs out of time. It passes the
@@ -252,7 +252,7 @@ func (s *Store) Do(ctx context.Context, by store.Caller, command any) (kv.Result
 	case err != nil && CodeOf(err) == serve.DiskFull:
 		s.fullAt.Store(time.Now().UnixNano())
 	case err == nil && s.fullAt.Load() != 0 && !kv.AddsNoData(kv.Encode(command)):
-		s.ForgetFull()
+		s.ClearFull()
 	}
 	return result.Result, err
 }
@@ -286,8 +286,8 @@ func (s *Store) hasOnlySimplePuts(t *kv.Txn) bool {
 // IsFull reports whether this node's last write was refused for lack of room, a minute ago at most.
 func (s *Store) IsFull() bool { return time.Since(time.Unix(0, s.fullAt.Load())) < fullDuration }
 
-// ForgetFull makes IsFull false until the next such refusal.
-func (s *Store) ForgetFull() { s.fullAt.Store(0) }
+// ClearFull makes IsFull false until the next such refusal.
+func (s *Store) ClearFull() { s.fullAt.Store(0) }
 
 // Call runs one operation as the user whom its credentials prove. If the store refuses a cached login, nothing has
 // changed, so the call logs in again and repeats the operation once:

@@ -47,7 +47,7 @@ func (s *Store) Subscribe(ctx context.Context, sub Subscription) (*Stream, error
 	switch {
 	case w.From == 0:
 	case CodeOf(err) == kv.FailDenied, store.IsUnauthenticated(err),
-		err == nil && w.Told && w.From > w.status.Revision+1:
+		err == nil && w.Resumed && w.From > w.status.Revision+1:
 		read.Freshness = store.Freshness{} // the right or the revision may be newer than that state
 		err = w.readStatus(ctx, read)
 	case err == nil && w.From > w.status.Revision:

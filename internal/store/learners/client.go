@@ -28,8 +28,8 @@ const (
 	maxPause   = time.Second
 )
 
-// Book knows the addresses of nodes.
-type Book interface {
+// AddressBook knows the addresses of nodes.
+type AddressBook interface {
 	Addresses(paxos.NodeID) []string
 	Changed() <-chan struct{} // is closed and replaced when an address changes
 }
@@ -45,7 +45,7 @@ type Client struct {
 	IsDead func(paxos.NodeID) bool
 
 	served     *metrics.OpenCounts // answers, by learner; may be nil
-	book       Book
+	book       AddressBook
 	dialer     tlsnet.Dialer
 	requests   *http.Transport
 	queryLimit *budget.Account
@@ -61,7 +61,7 @@ type Client struct {
 }
 
 // New returns a client. It connects when it is first used.
-func New(n *store.Node, book Book, dialer tlsnet.Dialer, served *metrics.OpenCounts) *Client {
+func New(n *store.Node, book AddressBook, dialer tlsnet.Dialer, served *metrics.OpenCounts) *Client {
 	c := &Client{
 		Node:    n,
 		Watches: &store.WatchLimit{Budget: &n.Budget},
@@ -70,7 +70,7 @@ func New(n *store.Node, book Book, dialer tlsnet.Dialer, served *metrics.OpenCou
 		dialer:  dialer,
 		requests: &http.Transport{DisableCompression: true, MaxIdleConnsPerHost: 64,
 			IdleConnTimeout: 30 * time.Second},
-		queryLimit: budget.NewAccount(budget.Terms{Size: maxConcurrentQueries + 1, Spare: 1}),
+		queryLimit: budget.NewAccount(budget.Sizes{Size: maxConcurrentQueries + 1, Spare: 1}),
 	}
 	c.closed, c.close = context.WithCancel(context.Background())
 	c.requests.DialContext = c.dial

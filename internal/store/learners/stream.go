@@ -52,7 +52,7 @@ func (p *pendingRead) Append(b []byte, id uint64) []byte {
 
 func (p *pendingRead) free() {
 	if cap(p.Answer) <= maxSpareBytes {
-		p.stream.Spares.Put(p)
+		p.stream.CallPool.Put(p)
 	}
 }
 
@@ -72,7 +72,7 @@ func (c *Client) readOnStream(at *attempt, read store.Read, key string) (query.A
 		at.stream.Open()
 		return query.Answer{}, errNeedsRequest
 	}
-	p, _ := at.stream.Spares.Get().(*pendingRead)
+	p, _ := at.stream.CallPool.Get().(*pendingRead)
 	if p == nil {
 		p = &pendingRead{stream: &at.stream}
 	}
@@ -80,12 +80,12 @@ func (c *Client) readOnStream(at *attempt, read store.Read, key string) (query.A
 	begun := time.Now()
 	p.Read = wire.Read{Timeout: at.timeout, Freshness: freshness(read.Consistency), Binary: true, Seen: read.Seen}
 	p.key, p.token = key, read.Caller.Token
-	p.Until, p.Batch = begun.Add(c.timeoutWithMargin(at.timeout)), p.Freshness == wire.Linearizable
+	p.Deadline, p.Batch = begun.Add(c.timeoutWithMargin(at.timeout)), p.Freshness == wire.Linearizable
 	switch err := stream.Do(at.preempt, &p.Call, p); {
 	case errors.Is(err, errFull), errors.Is(err, context.DeadlineExceeded):
 		return query.Answer{}, err
 	case err == nil && p.Kind == wire.KindAnswer:
-		if a, err := wire.ReadAnswer(p.Answer); err == nil && a.Status != 0 {
+		if a, err := wire.DecodeAnswer(p.Answer); err == nil && a.Status != 0 {
 			return decodeFrame(a)
 		}
 	}

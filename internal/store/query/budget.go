@@ -50,13 +50,13 @@ func (f *answerBuilder) fillThrottled(ctx context.Context) error {
 			return f.fill(max(free/historyDivisor, budget.LargeBytes))
 		})
 	case q.Kind != Read && q.Kind != History:
-		return f.fill(MostBytes)
+		return f.fill(MaxReadBytes)
 	case q.Kind == Read && scannedKeys(f.view, &q.Txn.Txn) < manyKeys:
 		if err := f.fill(budget.LargeBytes); !errors.Is(err, budget.ErrTooLarge) {
 			return err
 		}
 	}
-	return t.Work(ctx, func() error { return f.fill(min(t.Largest(), MostBytes)) })
+	return t.Work(ctx, func() error { return f.fill(min(t.Largest(), MaxReadBytes)) })
 }
 
 func (f *answerBuilder) fill(bytes int64) error {
@@ -165,7 +165,7 @@ func (q *Query) Reserve(t *budget.Ticket, size int64) error {
 func (a *Answer) Bytes() int64 {
 	n := responsesBytes(a.Responses) + EventsBytes(a.Events)
 	for i := range a.Leases {
-		n += store.KeyRoom
+		n += store.KeyOverhead
 		for _, key := range a.Leases[i].Keys {
 			n += int64(keyValueOverhead + len(key))
 		}
@@ -174,7 +174,7 @@ func (a *Answer) Bytes() int64 {
 }
 
 // EventsBytes returns about how much memory events take.
-func EventsBytes(list []kv.Event) int64 { return int64(EventsSize(list) + store.KeyRoom*len(list)) }
+func EventsBytes(list []kv.Event) int64 { return int64(EventsSize(list) + store.KeyOverhead*len(list)) }
 
 func responsesBytes(list []kv.Response) (n int64) {
 	for i := range list {

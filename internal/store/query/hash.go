@@ -19,7 +19,7 @@ var castagnoli = crc32.MakeTable(crc32.Castagnoli)
 // whole disk.
 func hash(ctx context.Context, view kv.UserView, revision kv.Revision) (_ uint64, err error) {
 	// Only a caller who may read the whole store may hash it.
-	if _, fail := view.Whole(); fail != nil {
+	if _, fail := view.Unrestricted(); fail != nil {
 		return 0, store.FailureError(fail)
 	}
 	t := budget.TicketOf(ctx)

@@ -12,16 +12,16 @@ import (
 	"paxos/internal/store"
 )
 
-// PageShare limits a page to 1/PageShare of the memory budget for callers.
-const PageShare = 16
+// PageDivisor limits a page to 1/PageDivisor of the memory budget for callers.
+const PageDivisor = 16
 
 // Page asks for the first keys of a range. Unlike the ranges of etcd and Consul, it includes the store's own keys.
 type Page struct {
 	kv.Range
 	// Bytes is the approximate limit for the keys and values. It must not be 0. The first key is always returned.
 	Bytes int
-	// Counted, unless it is zero, is the span whose keys the result counts in place of those of Range.
-	Counted kv.Span
+	// CountSpan, unless it is zero, is the span whose keys the result counts in place of those of Range.
+	CountSpan kv.Span
 }
 
 // Read returns the page from one state. Call it in budget.Ticket.Fit, which waits for memory and retries.
@@ -54,15 +54,15 @@ func (p Page) Read(ctx context.Context, from Source, read store.Read) (kv.RangeR
 // begins with one. So the span is split at the borders of hidden keys, and each part gets its own range.
 func (p Page) query() *Query {
 	q := &Query{Kind: Read, Span: p.Span, WholeBytes: p.Bytes}
-	hasOwnCount := p.Counted != kv.Span{}
+	hasOwnCount := p.CountSpan != kv.Span{}
 	for _, span := range p.Split() {
 		part := p.Range
 		part.Span, part.NoCount = span, p.NoCount || hasOwnCount
 		q.Txn.Then = append(q.Txn.Then, kv.Op{Range: &part})
 	}
 	if hasOwnCount {
-		q.Span = p.Counted
-		q.Txn.Then = append(q.Txn.Then, kv.Op{Range: &kv.Range{Span: p.Counted, CountOnly: true}})
+		q.Span = p.CountSpan
+		q.Txn.Then = append(q.Txn.Then, kv.Op{Range: &kv.Range{Span: p.CountSpan, CountOnly: true}})
 	}
 	return q
 }
@@ -80,7 +80,7 @@ func (f *answerBuilder) fillPage(ctx context.Context) error {
 		return store.FailureError(fail)
 	}
 	room, _ := f.ticket.Room()
-	bytes := min(int64(f.query.WholeBytes), room/PageShare)
+	bytes := min(int64(f.query.WholeBytes), room/PageDivisor)
 	if scannedKeys(f.view, &f.query.Txn.Txn) < manyKeys {
 		if isFull, err := f.findPage(min(bytes, budget.LargeBytes)); err != nil {
 			return err
@@ -105,7 +105,7 @@ func (f *answerBuilder) findPage(bytes int64) (isFull bool, _ error) {
 		r := *op.Range
 		left := cmp.Or(r.Limit, math.MaxInt) - size.keys
 		// Reading one key more than can fit shows whether the range continues.
-		r.Limit, r.CountOnly = max(1, min(left, int(bytes/store.KeyRoom)+1)), r.CountOnly || hasEnded
+		r.Limit, r.CountOnly = max(1, min(left, int(bytes/store.KeyOverhead)+1)), r.CountOnly || hasEnded
 		got, fail := f.view.Deferring(f.loads).Range(r)
 		if fail != nil {
 			return false, store.StateError(f.view, fail)

@@ -47,8 +47,8 @@ var kindNames = [...]string{"status", "read", "watch", "feed", "lease-get", "lea
 // String returns the kind's verb in the audit log.
 func (k Kind) String() string { return kindNames[k] }
 
-// MostBytes limits the keys and values that one Read returns.
-const MostBytes = 256 << 20
+// MaxReadBytes limits the keys and values that one Read returns.
+const MaxReadBytes = 256 << 20
 
 // Query is a request to a learner. The comments on the kinds say which fields each kind uses.
 type Query struct {

@@ -42,7 +42,7 @@ func (s *Settings) frontEndFlags(set *pflag.FlagSet) {
 
 func (s *Settings) checkFrontEnds() error {
 	for _, address := range []*string{&s.EtcdListen, &s.ConsulListen, &s.DNSListen} {
-		*address = config.UsualForm(*address, *address) // if this misreads the address, listening fails later
+		*address = config.NormalizeAddress(*address, *address) // if this misreads the address, listening fails later
 	}
 	s.OtherListeners = []string{s.EtcdListen, s.ConsulListen, s.DNSListen}
 	for _, a := range [][2]string{{"--etcd-listen", s.EtcdListen}, {"--consul-listen", s.ConsulListen},

@@ -76,7 +76,7 @@ var statuses = map[serve.Code]int{
 	kv.FailLockedOut:       http.StatusConflict,
 	kv.FailRootNeeded:      http.StatusConflict,
 	kv.FailVersion:         http.StatusConflict,
-	kv.FailNotADirectory:   http.StatusConflict,
+	kv.FailNotAQueue:       http.StatusConflict,
 	kv.FailCompacted:       http.StatusGone,
 	store.ConditionFailed:  http.StatusPreconditionFailed,
 	kv.FailFenced:          http.StatusPreconditionFailed,
@@ -99,7 +99,7 @@ func Problem(err error) *httpbase.ProblemDetails {
 		p.Status, p.Title = status, http.StatusText(status)
 	}
 	if current := store.CurrentOf(e); current != nil {
-		p.Current, _ = CompactJSON(kvjson.ShownKey(*current, false)) // a key always encodes
+		p.Current, _ = CompactJSON(kvjson.KeyToJSON(*current, false)) // a key always encodes
 	}
 	return p
 }

@@ -45,7 +45,7 @@ type caller struct {
 
 // Identify is middleware that authenticates the caller. The following handlers get the result from CallerOf.
 func (e *Endpoint) Identify(c *gin.Context) {
-	identified := caller{logins: e.Logins, proof: origin(c.Request).Vouched(CredentialsOf(c.Request))}
+	identified := caller{logins: e.Logins, proof: origin(c.Request).ForwardedCredentials(CredentialsOf(c.Request))}
 	login, cached := e.Logins.Known(identified.proof)
 	if !cached {
 		var err error
@@ -75,9 +75,9 @@ func setCaller(c *gin.Context, identified caller) {
 	*c.Request = *c.Request.WithContext(context.WithValue(c.Request.Context(), callerKey{}, &identified))
 }
 
-// EndedLogin handles a request whose login was refused. If that login may be out of date, EndedLogin drops it from the
+// RetryableLoginError handles a request whose login was refused. If that login may be out of date, RetryableLoginError drops it from the
 // cache and returns store.LoginEnded, which invites a retry. It returns nil if a retry cannot help.
-func EndedLogin(c *gin.Context) error {
+func RetryableLoginError(c *gin.Context) error {
 	identified, found := c.Request.Context().Value(callerKey{}).(*caller)
 	if !found || !identified.unchecked || identified.proof == (store.Credentials{}) {
 		return nil

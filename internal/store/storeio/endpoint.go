@@ -35,7 +35,7 @@ func Reply(c *gin.Context, status int, v any) error {
 // RefineError turns an error of the store into a problem (see httpio.RefineErrors).
 func RefineError(c *gin.Context, err error) error {
 	if store.IsUnauthenticated(err) {
-		if ended := EndedLogin(c); ended != nil {
+		if ended := RetryableLoginError(c); ended != nil {
 			err = ended
 		}
 	}

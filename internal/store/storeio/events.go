@@ -213,7 +213,7 @@ func (s *EventStream) extendList(list []kv.Event) error {
 			_ = s.out.WriteByte(',')
 		}
 		s.inList = true
-		if err := enc.Encode(ShownEvent(e)); err != nil {
+		if err := enc.Encode(EventJSON(e)); err != nil {
 			return err
 		}
 	}

@@ -10,41 +10,41 @@ import (
 	"paxos/paxos"
 )
 
-// ShownEvent converts an event to its JSON type. A deletion has only a key and a revision.
-func ShownEvent(e kv.Event) api.KeyEvent {
+// EventJSON converts an event to its JSON type. A deletion has only a key and a revision.
+func EventJSON(e kv.Event) api.KeyEvent {
 	out := api.KeyEvent{Type: "put"}
 	if e.Type == kv.DeleteEvent {
 		out.Type = "delete"
 	}
-	out.KV = kvjson.ShownKey(e.KV, e.Type == kv.DeleteEvent)
+	out.KV = kvjson.KeyToJSON(e.KV, e.Type == kv.DeleteEvent)
 	if e.Prev != nil {
-		prev := kvjson.ShownKey(*e.Prev, false)
+		prev := kvjson.KeyToJSON(*e.Prev, false)
 		out.Prev = &prev
 	}
 	return out
 }
 
-// ShownPlace converts a caller's place in the queue of a lock or an election to its JSON type.
-func ShownPlace(p store.Place) api.Place {
+// PlaceJSON converts a caller's place in the queue of a lock or an election to its JSON type.
+func PlaceJSON(p store.Place) api.Place {
 	return api.Place{Name: p.Name, Key: p.Key, Held: p.Held, Token: paxos.Number(p.Token), Lease: p.Lease,
 		Value: p.Value, Ahead: p.Ahead}
 }
 
-// ShownLease converts a lease to its JSON type.
-func ShownLease(l store.Lease) api.Lease {
+// LeaseJSON converts a lease to its JSON type.
+func LeaseJSON(l store.Lease) api.Lease {
 	return api.Lease{ID: l.ID, TTL: int64(l.TTL), Remaining: int64(l.Remaining), Keys: l.Keys,
 		KeysHidden: l.KeysHidden}.Shown()
 }
 
-// ShownCommand converts a command's position in the log to its JSON type. node is the client service that sent it.
-func ShownCommand(c serve.Command, node paxos.NodeID) api.Command {
+// CommandJSON converts a command's position in the log to its JSON type. node is the client service that sent it.
+func CommandJSON(c serve.Command, node paxos.NodeID) api.Command {
 	return api.Command{Slot: c.Slot, Position: c.Position, Session: c.Session, Sequence: c.Sequence,
 		IdempotencyKey: c.Key,
 		Outcome:        c.OutcomePath(), Client: node, SessionToken: storehttp.SessionToken(c.Slot)}
 }
 
-// ShownOutcome converts an outcome and its result to their JSON type.
-func ShownOutcome(o store.Outcome) (out api.Outcome, err error) {
+// OutcomeJSON converts an outcome and its result to their JSON type.
+func OutcomeJSON(o store.Outcome) (out api.Outcome, err error) {
 	c := o.Command
 	out = api.Outcome{Status: o.Status, Slot: c.Slot, Position: c.Position, Session: c.Session, Sequence: c.Sequence,
 		Revision: paxos.Number(o.Revision)}
@@ -61,15 +61,15 @@ func resultJSON(r kv.Result) any {
 	case r.Failure != nil:
 		return storehttp.Problem(store.FailureError(r.Failure))
 	case r.Place != nil:
-		return ShownPlace(store.Place{Place: *r.Place, Held: r.Place.Ahead == 0})
+		return PlaceJSON(store.Place{Place: *r.Place, Held: r.Place.Ahead == 0})
 	case r.Lease != nil:
-		return ShownLease(store.Lease{LeaseInfo: *r.Lease, Remaining: r.Lease.TTL})
+		return LeaseJSON(store.Lease{LeaseInfo: *r.Lease, Remaining: r.Lease.TTL})
 	}
 	return struct {
 		Revision  paxos.Number   `json:"revision"`
 		Succeeded bool           `json:"succeeded"`
 		Responses []api.OpAnswer `json:"responses,omitempty"`
-	}{paxos.Number(r.Revision), r.Succeeded, withoutEmptyValues(kvjson.ShownAnswers(r.Responses, nil))}
+	}{paxos.Number(r.Revision), r.Succeeded, withoutEmptyValues(kvjson.ResponsesToJSON(r.Responses, nil))}
 }
 
 // withoutEmptyValues omits empty values. A write reads its keys back without values, and the result does not record

@@ -32,7 +32,7 @@ func TestBundleOutcomeReportsWhetherAllWasApplied(t *testing.T) {
 		{kv.Bundle{put("a", ""), put("other", "n")}, "partly"}, // the idempotency key n was used for another put
 	} {
 		o := apply(paxos.Sequence(i+2), kv.AppendBundle(nil, c.bundle))
-		out, err := ShownOutcome(store.OutcomeOf(o))
+		out, err := OutcomeJSON(store.OutcomeOf(o))
 		if err != nil || out.Status != c.want || out.Revision != 0 || out.Slot != o.Slot || out.Result != nil {
 			t.Errorf("outcome = %+v, %v, want the status %q and no revision", out, err, c.want)
 		}

@@ -148,8 +148,8 @@ func (e *Endpoint) CheckReadKey(c *gin.Context, key string) error {
 
 // KeyQuery is a request for one key.
 type KeyQuery struct {
-	Revision kv.Revision
-	Has      Preconditions
+	Revision      kv.Revision
+	Preconditions Preconditions
 }
 
 // ParseKeyQuery reads the parameters and headers of a read of one key.
@@ -165,7 +165,7 @@ func ParseKeyQuery(c *gin.Context) (q KeyQuery, err error) {
 		return q, err
 	}
 	q.Revision = kv.Revision(revision)
-	if q.Has, err = parsePreconditions(c); err != nil {
+	if q.Preconditions, err = parsePreconditions(c); err != nil {
 		return q, httpio.BadRequest(err, TagHint)
 	}
 	return q, nil
@@ -176,8 +176,8 @@ var ValueParameters = []string{"from", "position", "limit", "slot", "timeout"}
 
 // Limits of a page of values, log entries or responses.
 const (
-	ValuesDefault = 100
-	ValuesMost    = 10000
+	DefaultValuesLimit = 100
+	MaxValuesLimit     = 10000
 )
 
 // ValuesQuery is a request for values in log order.
@@ -198,7 +198,7 @@ func ParseValues(c *gin.Context) (q ValuesQuery, err error) {
 	if err != nil {
 		return q, err
 	}
-	if q.Limit, err = httpio.Limit(c, ValuesDefault, ValuesMost); err != nil {
+	if q.Limit, err = httpio.Limit(c, DefaultValuesLimit, MaxValuesLimit); err != nil {
 		return q, err
 	}
 	slot, err := httpio.Number(c, "slot", 0)

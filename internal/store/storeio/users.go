@@ -28,9 +28,9 @@ func loginJSON(l store.Login) api.Login {
 func parseTTL(c *gin.Context) (time.Duration, error) {
 	text := c.DefaultQuery("ttl", "0s")
 	ttl, err := time.ParseDuration(text)
-	if err != nil || ttl < 0 || ttl > store.MostTTL {
+	if err != nil || ttl < 0 || ttl > store.MaxTTL {
 		return 0, httpio.BadRequest(fmt.Errorf("parameter ttl: %.40q is not a duration from 0s to %v", text,
-			store.MostTTL),
+			store.MaxTTL),
 			"for example 12h")
 	}
 	return ttl, nil
@@ -48,8 +48,8 @@ func UserName(c *gin.Context, parameter string) (string, error) {
 	return name, nil
 }
 
-// ShownPermission converts a permission to its JSON type.
-func ShownPermission(p kv.Permission) api.Permission {
+// PermissionJSON converts a permission to its JSON type.
+func PermissionJSON(p kv.Permission) api.Permission {
 	out := api.Permission{Key: p.Key, End: p.End, Access: p.Access.String()}
 	if p.End != "" && kv.Prefix(p.Key) == p.Span {
 		out.End, out.Prefix = "", true

@@ -122,7 +122,7 @@ func (e *Endpoint) ParseWatch(c *gin.Context) (w store.Watch, err error) {
 	}
 	if given {
 		// A watch that waits for a future revision also gets progress events, with ids below from.
-		w.Told = last >= from
+		w.Resumed = last >= from
 		from = last + 1
 	}
 	w.From = kv.Revision(from)

@@ -15,11 +15,11 @@ import (
 	"paxos/paxos"
 )
 
-// Mirrored is the prefix of the keys that a Workload writes and a Mirror copies.
-const Mirrored = "mirrored/"
+// MirroredPrefix is the prefix of the keys that a Workload writes and a Mirror copies.
+const MirroredPrefix = "mirrored/"
 
 // lastKey is written last.
-const lastKey = Mirrored + "~last"
+const lastKey = MirroredPrefix + "~last"
 
 // Workload writes to a store at random, and records the store's keys at every revision. It must be the only writer.
 type Workload struct {
@@ -38,7 +38,7 @@ func NewWorkload(ctx context.Context, s *store.Store, seed uint64) (*Workload, e
 	w.advanced = sync.NewCond(&w.mu)
 	puts := make([]kv.Op, keyCount)
 	for i := range puts {
-		puts[i] = kv.Op{Put: &kv.Put{Key: fmt.Sprintf("%s%03d", Mirrored, i), Value: "first"}}
+		puts[i] = kv.Op{Put: &kv.Put{Key: fmt.Sprintf("%s%03d", MirroredPrefix, i), Value: "first"}}
 	}
 	return w, w.write(ctx, puts...)
 }
@@ -64,7 +64,7 @@ func (w *Workload) Run(ctx context.Context, steps int) error {
 func (w *Workload) step(ctx context.Context, value string) error {
 	put := func(key string) kv.Op { return kv.Op{Put: &kv.Put{Key: key, Value: value}} }
 	first := w.random.IntN(keyCount - 1)
-	key, next := fmt.Sprintf("%s%03d", Mirrored, first), fmt.Sprintf("%s%03d", Mirrored, first+1)
+	key, next := fmt.Sprintf("%s%03d", MirroredPrefix, first), fmt.Sprintf("%s%03d", MirroredPrefix, first+1)
 	switch roll := w.random.IntN(100); {
 	case roll < 50:
 		return w.write(ctx, put(key))
@@ -97,7 +97,7 @@ func (w *Workload) write(ctx context.Context, ops ...kv.Op) error {
 		state = map[string]string{}
 	}
 	for _, op := range ops {
-		if op.Put != nil && strings.HasPrefix(op.Put.Key, Mirrored) {
+		if op.Put != nil && strings.HasPrefix(op.Put.Key, MirroredPrefix) {
 			state[op.Put.Key] = op.Put.Value
 		}
 		if op.Delete != nil {
@@ -137,9 +137,9 @@ func (w *Workload) awaitRevisions(count int) {
 // Mirror rebuilds the keys of a Workload from a watch that begins with the initial state (store.Watch.Initial). It
 // fails at the first revision at which its keys differ from the store's.
 type Mirror struct {
-	Life  *Workload
-	Slow  *rand.Rand // if not nil, the mirror pauses at random
-	Begun int        // how often the watch began to send the initial state
+	Workload *Workload
+	Slow     *rand.Rand // if not nil, the mirror pauses at random
+	Starts   int        // how often the watch began to send the initial state
 
 	initialRevision  kv.Revision // the revision of the initial keys, while they arrive
 	completeRevision kv.Revision // the last revision that is complete
@@ -155,7 +155,7 @@ func (m *Mirror) InitialState(p store.InitialPart) error {
 		if p.Revision < m.completeRevision || len(p.Keys) > 0 {
 			return fmt.Errorf("revision %d begins with %d keys after %d", p.Revision, len(p.Keys), m.completeRevision)
 		}
-		m.Begun++
+		m.Starts++
 		m.initialRevision, m.keys = p.Revision, map[string]string{}
 		return nil
 	}
@@ -210,7 +210,7 @@ func (m *Mirror) Progress(revision kv.Revision, _ paxos.NodeID) error {
 // checkAt records that a revision is complete, and compares the mirror with the store at that revision.
 func (m *Mirror) checkAt(revision kv.Revision) error {
 	m.completeRevision = revision
-	want, err := m.Life.keysAt(revision)
+	want, err := m.Workload.keysAt(revision)
 	if err != nil {
 		return err
 	}
@@ -240,6 +240,6 @@ func difference(got, want map[string]string) string {
 
 func (m *Mirror) pauseAtRandom() {
 	if m.Slow != nil && m.Slow.IntN(10) == 0 {
-		m.Life.awaitRevisions(m.Slow.IntN(100))
+		m.Workload.awaitRevisions(m.Slow.IntN(100))
 	}
 }

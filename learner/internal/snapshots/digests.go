@@ -55,8 +55,8 @@ type Dispute struct {
 	Own paxos.StateIs
 	// If more than half of the learners share a digest, Right is that digest and Same is their number. Otherwise Same
 	// is 0.
-	Right paxos.Digest
-	Same  int
+	Majority     paxos.Digest
+	MajoritySize int
 	// States is the number of different digests, and IsComplete says that all learners have reported.
 	States     int
 	IsComplete bool
@@ -89,7 +89,7 @@ func (d *Digests) Compare(slot paxos.Slot, participants Participants, now int) *
 		IsComplete: reported == participants.Learners}
 	for digest, same := range count {
 		if same > participants.Learners/2 {
-			dispute.Right, dispute.Same = digest, same
+			dispute.Majority, dispute.MajoritySize = digest, same
 		}
 	}
 	return dispute

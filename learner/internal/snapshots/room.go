@@ -43,8 +43,8 @@ func (r *Room) SetShort(short bool, now int) bool {
 	return true
 }
 
-// Hear records another learner's report.
-func (r *Room) Hear(from paxos.NodeID, m paxos.StateIs, now int) {
+// RecordReport records another learner's report.
+func (r *Room) RecordReport(from paxos.NodeID, m paxos.StateIs, now int) {
 	r.others[from] = roomReport{now, m.Short}
 }
 

@@ -118,10 +118,10 @@ func (s *Saver) Queue(m paxos.SaveSnapshot) {
 	s.forced, s.interim, s.queued = false, false, &m
 }
 
-// Want is like Queue, for a machine that may be unable to apply while a frozen (immutable) view of its state is open.
-// The caller freezes the state later, when TakeWanted reports that the keeper can write it at once, and passes it to
+// RequestFreeze is like Queue, for a machine that may be unable to apply while a frozen (immutable) view of its state is open.
+// The caller freezes the state later, when TakeFreezeRequest reports that the keeper can write it at once, and passes it to
 // Supply.
-func (s *Saver) Want() { s.forced, s.interim, s.wanted = false, false, true }
+func (s *Saver) RequestFreeze() { s.forced, s.interim, s.wanted = false, false, true }
 
 // IsInterimDue reports whether slots below the applied watermark next have been unsaved for after ticks, and no
 // snapshot is under way. Call it at each tick. If a snapshot did not fit, IsRetryDue decides instead.
@@ -132,11 +132,11 @@ func (s *Saver) IsInterimDue(next paxos.Slot, after, now int) bool {
 	return now-s.coveredAt >= after && s.saving == 0 && s.queued == nil && !s.wanted && !s.HasFailed()
 }
 
-// WantInterim is Want for an interim snapshot. A regular one that becomes due meanwhile takes its place.
-func (s *Saver) WantInterim() { s.interim, s.wanted = true, true }
+// RequestInterim is Want for an interim snapshot. A regular one that becomes due meanwhile takes its place.
+func (s *Saver) RequestInterim() { s.interim, s.wanted = true, true }
 
-// TakeWanted reports whether to freeze the state now. See Want.
-func (s *Saver) TakeWanted(c *paxos.Configuration, now int) bool {
+// TakeFreezeRequest reports whether to freeze the state now. See Want.
+func (s *Saver) TakeFreezeRequest(c *paxos.Configuration, now int) bool {
 	if !s.wanted || now < s.wantedAt || s.awaitsTurn(c, now) {
 		return false
 	}
@@ -144,22 +144,22 @@ func (s *Saver) TakeWanted(c *paxos.Configuration, now int) bool {
 	return true
 }
 
-// Supply queues the snapshot that TakeWanted has asked for.
-func (s *Saver) Supply(m paxos.SaveSnapshot) { s.queued = &m }
+// QueueFrozen queues the snapshot that TakeFreezeRequest has asked for.
+func (s *Saver) QueueFrozen(m paxos.SaveSnapshot) { s.queued = &m }
 
-// WaitFor delays the next snapshot until the given number of other learners have probably saved theirs. It does nothing
+// Stagger delays the next snapshot until the given number of other learners have probably saved theirs. It does nothing
 // if a snapshot is already pending.
-func (s *Saver) WaitFor(learners, now int) {
+func (s *Saver) Stagger(learners, now int) {
 	if s.queued == nil && !s.wanted && !s.forced {
 		// The others wait only digestTimeout for this learner's digest, which may have to settle a difference.
 		s.startAt = now + min(s.lastTicks*learners, digestTimeout/2)
 	}
 }
 
-// Hurry ends the wait of WaitFor.
-func (s *Saver) Hurry() { s.startAt = 0 }
+// CancelStagger ends the wait of Stagger.
+func (s *Saver) CancelStagger() { s.startAt = 0 }
 
-// awaitsTurn reports whether the delay of WaitFor still lasts. It does not apply during a change of members.
+// awaitsTurn reports whether the delay of Stagger still lasts. It does not apply during a change of members.
 func (s *Saver) awaitsTurn(c *paxos.Configuration, now int) bool {
 	return now < s.startAt && c.Complete()
 }
@@ -267,8 +267,8 @@ func (s *Saver) MayApply() bool {
 	return !s.AwaitsKeeper() && (limit == 0 || s.budgetUsed < limit)
 }
 
-// IsBraked reports whether the learner is throttled or stopped until a save succeeds.
-func (s *Saver) IsBraked() bool { return s.backlog() >= throttleBacklog }
+// IsThrottled reports whether the learner is throttled or stopped until a save succeeds.
+func (s *Saver) IsThrottled() bool { return s.backlog() >= throttleBacklog }
 
 // AwaitsKeeper reports whether to apply nothing until a save succeeds. A learner whose last snapshot did not fit keeps
 // applying up to maxUnsavedBytes, because only later slots can bring the deletions that make room.

@@ -52,7 +52,7 @@ type Cluster struct {
 // New returns a cluster that is not started. library is "paxos", "raft" or "dragonboat".
 func New(library, variant, program string) *Cluster {
 	c := &Cluster{variant: variant}
-	c.System, c.Program, c.Leads = library, program, c.findLeader
+	c.System, c.Program, c.FindLeader = library, program, c.findLeader
 	return c
 }
 

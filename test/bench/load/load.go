@@ -53,13 +53,13 @@ type Spec struct {
 	// Rate is how many operations all users together begin per second; 0 means a closed loop. If all users are busy, an
 	// operation begins late, and the delay is part of its latency.
 	Rate float64
-	// Patience is how long a user retries one operation. With 0 it tries once, within its connection's time limit.
-	Patience time.Duration
-	// Acked, if not nil, is called with the time of each acknowledgement, from any goroutine.
-	Acked func(at time.Time)
-	// Interrupting lets a user that has received a response preempt the servers, whose processors it shares. Otherwise
+	// RetryFor is how long a user retries one operation. With 0 it tries once, within its connection's time limit.
+	RetryFor time.Duration
+	// OnAck, if not nil, is called with the time of each acknowledgement, from any goroutine.
+	OnAck func(at time.Time)
+	// PreemptServers lets a user that has received a response preempt the servers, whose processors it shares. Otherwise
 	// users run under SCHED_BATCH.
-	Interrupting bool
+	PreemptServers bool
 	// Sample is the maximum number of keys that are read back afterwards.
 	Sample int
 }
@@ -71,12 +71,12 @@ type Hooks struct {
 
 // Outcome is the result of a load in its counted time.
 type Outcome struct {
-	Rates   []float64 // operations a second, of each interval
-	Ops     int64     // acknowledged
-	Seconds float64
-	Latency *quantile.Histogram
-	Errors  map[string]int64    // by kind
-	Refused *quantile.Histogram // latencies of the failed operations
+	Rates         []float64 // operations a second, of each interval
+	Ops           int64     // acknowledged
+	Seconds       float64
+	Latency       *quantile.Histogram
+	Errors        map[string]int64    // by kind
+	FailedLatency *quantile.Histogram // latencies of the failed operations
 	// Checked is how many keys were read back.
 	Checked int
 	Groups  []Group
@@ -97,8 +97,8 @@ func (o Outcome) Rate() float64 {
 	return (sorted[(len(sorted)-1)/2] + sorted[len(sorted)/2]) / 2
 }
 
-// Failed returns the fraction of operations that failed.
-func (o Outcome) Failed() float64 {
+// FailedFraction returns the fraction of operations that failed.
+func (o Outcome) FailedFraction() float64 {
 	var n int64
 	for _, m := range o.Errors {
 		n += m
@@ -109,8 +109,8 @@ func (o Outcome) Failed() float64 {
 	return float64(n) / float64(n+o.Ops)
 }
 
-// Crowd is the set of users that load one cluster. A worker drives each user, and records its writes.
-type Crowd struct {
+// UserPool is the set of users that load one cluster. A worker drives each user, and records its writes.
+type UserPool struct {
 	spec          Spec
 	values        Values
 	workers       []*worker
@@ -120,15 +120,15 @@ type Crowd struct {
 	witness       *worker // writes during a read-only load, to expose stale reads; otherwise nil
 }
 
-// NewCrowd connects the users of a load.
-func NewCrowd(spec Spec, connector system.Connector) (*Crowd, error) {
+// NewUserPool connects the users of a load.
+func NewUserPool(spec Spec, connector system.Connector) (*UserPool, error) {
 	if spec.Users < 1 || spec.Keys < 1 || spec.Interval <= 0 || spec.Intervals < 1 {
 		return nil, fmt.Errorf("a load needs users, keys and intervals: %+v", spec)
 	}
 	if spec.Op == Batch && spec.Keys < BatchSize {
 		return nil, fmt.Errorf("batches of %d need as many keys a user, not %d", BatchSize, spec.Keys)
 	}
-	c := &Crowd{spec: spec, values: NewValues(spec.Size)}
+	c := &UserPool{spec: spec, values: NewValues(spec.Size)}
 	for i := range spec.Users {
 		user, err := connector.User(i)
 		if err != nil {
@@ -159,7 +159,7 @@ func NewCrowd(spec Spec, connector system.Connector) (*Crowd, error) {
 }
 
 // forEachWorker calls do for every worker, concurrently unless they share one user.
-func (c *Crowd) forEachWorker(do func(*worker) error) error {
+func (c *UserPool) forEachWorker(do func(*worker) error) error {
 	errs := make([]error, len(c.workers))
 	if c.sharesOneUser {
 		for i, w := range c.workers {
@@ -191,7 +191,7 @@ func summarizeErrors(errs []error) error {
 const maxFillers = 64
 
 // Fill writes every key once, to prepare a load that reads.
-func (c *Crowd) Fill(ctx context.Context) error {
+func (c *UserPool) Fill(ctx context.Context) error {
 	semaphore := make(chan struct{}, maxFillers)
 	return c.forEachWorker(func(w *worker) error {
 		semaphore <- struct{}{}
@@ -201,7 +201,7 @@ func (c *Crowd) Fill(ctx context.Context) error {
 }
 
 // Run drives the load. The users stop when the counted time is over, or ctx ends.
-func (c *Crowd) Run(ctx context.Context, hooks Hooks) (Outcome, error) {
+func (c *UserPool) Run(ctx context.Context, hooks Hooks) (Outcome, error) {
 	counted := c.spec.Interval * time.Duration(c.spec.Intervals)
 	var stop atomic.Bool
 	begin := time.Now().Add(c.spec.Warmup)
@@ -209,7 +209,7 @@ func (c *Crowd) Run(ctx context.Context, hooks Hooks) (Outcome, error) {
 	if c.spec.Rate > 0 {
 		c.pacer = newPacer(c.spec.Rate, time.Now())
 	}
-	if !c.spec.Interrupting && hasDefaultPolicy(os.Getpid()) { // keep a policy that the bench was started with
+	if !c.spec.PreemptServers && hasDefaultPolicy(os.Getpid()) { // keep a policy that the bench was started with
 		if setBatchPolicy(os.Getpid(), true) == nil {
 			defer func() { _ = setBatchPolicy(os.Getpid(), false) }()
 		}
@@ -243,7 +243,7 @@ func (c *Crowd) Run(ctx context.Context, hooks Hooks) (Outcome, error) {
 }
 
 // awaitCountedTime waits for the end of the counted time, which starts at begin.
-func (c *Crowd) awaitCountedTime(ctx context.Context, begin time.Time) error {
+func (c *UserPool) awaitCountedTime(ctx context.Context, begin time.Time) error {
 	for n := c.spec.Intervals; ; n++ {
 		if err := Wait(ctx, time.Until(begin.Add(time.Duration(n)*c.spec.Interval))); err != nil ||
 			c.tally.finishIfEnough(n, c.spec) {
@@ -272,7 +272,7 @@ func Wait(ctx context.Context, d time.Duration) error {
 }
 
 // Check reads back the acknowledged writes, and returns how many keys it read. An error names a missing or stale value.
-func (c *Crowd) Check(ctx context.Context) (int, error) {
+func (c *UserPool) Check(ctx context.Context) (int, error) {
 	var checked atomic.Int64
 	perWorker := max((c.spec.Sample+len(c.workers)-1)/len(c.workers), 1)
 	err := c.forEachWorker(func(w *worker) error {

@@ -101,8 +101,8 @@ func TestErrorsAreCountedByKind(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		s := &fakeStore{refuseEvery: 10, latency: opLatency}
 		o, err := newTestPool(t, s, Put).Run(t.Context(), Hooks{})
-		if err != nil || o.Errors["refused"] == 0 || o.Failed() < 0.05 || o.Failed() > 0.2 {
-			t.Errorf("errors %v, failed fraction %.3f, %v; want about 0.1 refused", o.Errors, o.Failed(), err)
+		if err != nil || o.Errors["refused"] == 0 || o.FailedFraction() < 0.05 || o.FailedFraction() > 0.2 {
+			t.Errorf("errors %v, failed fraction %.3f, %v; want about 0.1 refused", o.Errors, o.FailedFraction(), err)
 		}
 	})
 }
@@ -110,7 +110,7 @@ func TestErrorsAreCountedByKind(t *testing.T) {
 // The counted time is the measured part of a load: here, the two intervals after the warm-up.
 func TestLoadCountsOnlyOperationsThatEndInTheCountedTime(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		c, err := NewCrowd(Spec{Op: Put, Users: 3, Size: 100, Keys: 10, Warmup: time.Second, Interval: 2 * time.Second, Intervals: 2, Sample: 10},
+		c, err := NewUserPool(Spec{Op: Put, Users: 3, Size: 100, Keys: 10, Warmup: time.Second, Interval: 2 * time.Second, Intervals: 2, Sample: 10},
 			&fakeStore{keys: map[string]string{}, latency: 150 * time.Millisecond})
 		if err != nil {
 			t.Fatal(err)
@@ -139,7 +139,7 @@ func TestLoadCountsOnlyOperationsThatEndInTheCountedTime(t *testing.T) {
 func TestHangingOperationIsCounted(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		run := func(warmup, latency time.Duration) Outcome {
-			c, err := NewCrowd(Spec{Op: Put, Users: 3, Size: 100, Keys: 10, Warmup: warmup, Interval: time.Second,
+			c, err := NewUserPool(Spec{Op: Put, Users: 3, Size: 100, Keys: 10, Warmup: warmup, Interval: time.Second,
 				Intervals: 3, Sample: 10}, &fakeStore{keys: map[string]string{}, latency: latency})
 			if err != nil {
 				t.Fatal(err)
@@ -154,7 +154,7 @@ func TestHangingOperationIsCounted(t *testing.T) {
 			t.Errorf("answers after 10 s: %d operations, %v at most, %v", o.Ops, o.Latency.Max(), o.Errors)
 		}
 		for _, warmup := range []time.Duration{0, time.Second} {
-			if o := run(warmup, time.Hour); o.Ops != 0 || o.Errors["no answer"] != 3 || o.Failed() != 1 {
+			if o := run(warmup, time.Hour); o.Ops != 0 || o.Errors["no answer"] != 3 || o.FailedFraction() != 1 {
 				t.Errorf("no answers, and %v of warm-up: %d operations, %v", warmup, o.Ops, o.Errors)
 			}
 		}
@@ -166,7 +166,7 @@ func TestHangingOperationIsCounted(t *testing.T) {
 func TestWrongValueIsDetectedDuringWarmUp(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		s := &fakeStore{keys: map[string]string{}, latency: 10 * time.Millisecond}
-		c, err := NewCrowd(Spec{Op: Get, Users: 3, Size: 100, Keys: 10, Warmup: 3 * time.Second,
+		c, err := NewUserPool(Spec{Op: Get, Users: 3, Size: 100, Keys: 10, Warmup: 3 * time.Second,
 			Interval: time.Second, Intervals: 1, Sample: 10}, s)
 		if err != nil {
 			t.Fatal(err)
@@ -189,7 +189,7 @@ func TestWrongValueIsDetectedDuringWarmUp(t *testing.T) {
 func TestPacedLoadIncludesQueueingInLatency(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		run := func(users int) Outcome {
-			c, err := NewCrowd(Spec{Op: Put, Users: users, Size: 100, Keys: 10, Interval: 10 * time.Second, Intervals: 1, Sample: 10, Rate: 10},
+			c, err := NewUserPool(Spec{Op: Put, Users: users, Size: 100, Keys: 10, Interval: 10 * time.Second, Intervals: 1, Sample: 10, Rate: 10},
 				&fakeStore{keys: map[string]string{}, latency: 200 * time.Millisecond})
 			if err != nil {
 				t.Fatal(err)
@@ -224,7 +224,7 @@ func TestLoadEndsWithItsContext(t *testing.T) {
 func TestLoadRunsUntilItHasDoneEnough(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		for ops, want := range map[int64]int{0: 2, 50: 2, 80: 3, 1000: 4} {
-			c, err := NewCrowd(Spec{Op: Put, Users: 3, Size: 100, Keys: 10, Interval: time.Second, Intervals: 2, Ops: ops, Sample: 10},
+			c, err := NewUserPool(Spec{Op: Put, Users: 3, Size: 100, Keys: 10, Interval: time.Second, Intervals: 2, Ops: ops, Sample: 10},
 				&fakeStore{keys: map[string]string{}, latency: 99 * time.Millisecond})
 			if err != nil {
 				t.Fatal(err)

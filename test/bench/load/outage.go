@@ -16,8 +16,8 @@ type Outage struct {
 	acked []time.Time
 }
 
-// Acked records a successful write.
-func (o *Outage) Acked(at time.Time) {
+// RecordAck records a successful write.
+func (o *Outage) RecordAck(at time.Time) {
 	o.mu.Lock()
 	defer o.mu.Unlock()
 	o.acked = append(o.acked, at)
@@ -46,7 +46,7 @@ func (o *Outage) Longest(from, to time.Time) time.Duration {
 
 // UseSurvivingUser finds a user that can still reach a server, and makes all workers read their keys back through it,
 // because the users of a dead server cannot read. The load must have stopped.
-func (c *Crowd) UseSurvivingUser(ctx context.Context) error {
+func (c *UserPool) UseSurvivingUser(ctx context.Context) error {
 	for _, w := range c.workers {
 		tryCtx, cancel := context.WithTimeout(ctx, time.Second)
 		_, err := w.user.Get(tryCtx, key(w.id, 0))

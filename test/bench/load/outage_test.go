@@ -21,7 +21,7 @@ func TestOutageIsTheLongestTimeWithoutASuccess(t *testing.T) {
 	} {
 		var o Outage
 		for _, ms := range v.acked {
-			o.Acked(at(ms))
+			o.RecordAck(at(ms))
 		}
 		if got := o.Longest(at(0), at(1000)); got != time.Duration(v.want)*time.Millisecond {
 			t.Errorf("successes at %v: Longest = %v, want %d ms", v.acked, got, v.want)

@@ -21,9 +21,9 @@ type Steady struct {
 	Connector system.Connector
 	Rate      int // puts a second
 	Size      int // bytes of a value
-	// Excuses, if not nil, reports whether an error is tolerated. A put that fails with such an error counts as
+	// IsTolerated, if not nil, reports whether an error is tolerated. A put that fails with such an error counts as
 	// answered. It is not retried, because that would prolong the servers' stall.
-	Excuses func(error) bool
+	IsTolerated func(error) bool
 
 	mu        sync.Mutex
 	latencies []time.Duration // indexed by the number of the put
@@ -64,7 +64,7 @@ func (s *Steady) put(ctx context.Context, n int, value []byte, due time.Time) er
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.latencies[n] = time.Since(due)
-	if err != nil && s.Excuses != nil && s.Excuses(err) {
+	if err != nil && s.IsTolerated != nil && s.IsTolerated(err) {
 		s.tolerated[n], err = true, nil
 	}
 	return err

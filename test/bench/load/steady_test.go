@@ -38,7 +38,7 @@ func TestSteadyNeitherRepeatsNorChecksAToleratedFailure(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		s := &fakeStore{keys: map[string]string{}, latency: time.Millisecond, refuseEvery: 150}
 		puts := &Steady{Connector: s, Rate: 100, Size: 100}
-		puts.Excuses = func(err error) bool { return errors.Is(err, errRefused) }
+		puts.IsTolerated = func(err error) bool { return errors.Is(err, errRefused) }
 		err := puts.Run(t.Context(), func(ctx context.Context) error { return Wait(ctx, 1995*time.Millisecond) })
 		if err != nil || len(s.keys) != 199 || puts.ToleratedErrors() != 1 || len(puts.Latencies(0)) != 200 {
 			t.Errorf("%d keys, %d tolerated, %d latencies, %v", len(s.keys), puts.ToleratedErrors(),

@@ -20,7 +20,7 @@ type tally struct {
 
 func newTally(s Spec, begin time.Time) *tally {
 	return &tally{begin: begin, interval: s.Interval, ops: make([]int64, maxIntervals(s)),
-		sum: Outcome{Latency: &quantile.Histogram{}, Refused: &quantile.Histogram{}, Errors: map[string]int64{},
+		sum: Outcome{Latency: &quantile.Histogram{}, FailedLatency: &quantile.Histogram{}, Errors: map[string]int64{},
 			Groups: make([]Group, s.Groups)}}
 }
 
@@ -59,7 +59,7 @@ func (t *tally) add(user int, begun, ended time.Time, n int64, err error) {
 	i, endedCounted := t.intervalOf(ended)
 	if err != nil && (beganCounted || spansStart) {
 		t.sum.Errors[errorKind(err)]++
-		t.sum.Refused.Add(ended.Sub(begun))
+		t.sum.FailedLatency.Add(ended.Sub(begun))
 	} else if beganCounted {
 		t.sum.Latency.Add(ended.Sub(begun))
 	}

@@ -26,7 +26,7 @@ type worker struct {
 	// reader is another user, which may be connected to another server. A write that one server has acknowledged must
 	// be visible at every other.
 	reader system.User
-	pool   *Crowd
+	pool   *UserPool
 	keys   []keyState
 	// firstUnknown holds, by key, the lowest sequence number of a write with an unknown outcome. That write may take
 	// effect at any time, even after later writes.
@@ -40,7 +40,7 @@ type worker struct {
 	batchValues    [][]byte
 }
 
-func newWorker(id int, user system.User, c *Crowd) *worker {
+func newWorker(id int, user system.User, c *UserPool) *worker {
 	w := &worker{id: id, user: user, pool: c, firstUnknown: map[int]uint64{}}
 	for n := range c.spec.Keys {
 		w.keys = append(w.keys, keyState{name: key(id, n)})
@@ -72,8 +72,8 @@ func (w *worker) run(ctx context.Context, stop *atomic.Bool) {
 			return // canceled by the bench itself
 		}
 		ended := time.Now()
-		if err == nil && w.pool.spec.Acked != nil {
-			w.pool.spec.Acked(ended)
+		if err == nil && w.pool.spec.OnAck != nil {
+			w.pool.spec.OnAck(ended)
 		}
 		w.record(begun, ended, int64(n), err)
 		if err != nil {
@@ -84,10 +84,10 @@ func (w *worker) run(ctx context.Context, stop *atomic.Bool) {
 
 // operateWithRetries retries an operation for up to Spec.Patience. A user whose server has died tries the next server.
 func (w *worker) operateWithRetries(ctx context.Context) (int, error) {
-	if w.pool.spec.Patience == 0 {
+	if w.pool.spec.RetryFor == 0 {
 		return w.operate(ctx)
 	}
-	ctx, cancel := context.WithTimeout(ctx, w.pool.spec.Patience)
+	ctx, cancel := context.WithTimeout(ctx, w.pool.spec.RetryFor)
 	defer cancel()
 	for {
 		n, err := w.operate(ctx)

@@ -56,8 +56,8 @@ func Chart(list []Comparison) (string, error) {
 
 // writePanel draws one row. Its bars begin at zero, and the longer one has the full width.
 func writePanel(b *strings.Builder, c Comparison) {
-	ours, peer, _ := c.Sides()
-	fmt.Fprintf(b, `<text y="12" font-weight="bold">%s</text>`+"\n", html.EscapeString(c.What))
+	ours, peer, _ := c.Medians()
+	fmt.Fprintf(b, `<text y="12" font-weight="bold">%s</text>`+"\n", html.EscapeString(c.Description))
 	for i, bar := range []struct {
 		name, colour, note string
 		value              float64

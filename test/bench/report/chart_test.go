@@ -14,13 +14,13 @@ func machinesComparison(f Figure) Comparison {
 	etcd := Result{Cell: Cell{System: "etcd" + OnMachines}, P50: 24,
 		Machines: []MachineResult{{P50: 24}, {P50: 15, Leader: true}, {P50: 23}}}
 	return Comparison{
-		Row:   Row{What: "a < b", Ours: ours.Cell, Peers: []Cell{etcd.Cell}, Figure: f, AtLeast: 1},
+		Row:   Row{Description: "a < b", Ours: ours.Cell, Peers: []Cell{etcd.Cell}, Figure: f, Bound: 1},
 		Pairs: []Pair{{Ours: ours, Peers: []Result{etcd}}},
 	}
 }
 
 func TestLeaderP50ComparesOurSlowestWithThePeersLeader(t *testing.T) {
-	if ours, peer, _ := machinesComparison(LeaderP50).Sides(); ours != 12 || peer != 15 {
+	if ours, peer, _ := machinesComparison(LeaderP50).Medians(); ours != 12 || peer != 15 {
 		t.Errorf("ours = %v, peer = %v; want 12, 15", ours, peer)
 	}
 }

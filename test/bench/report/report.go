@@ -51,7 +51,7 @@ type Result struct {
 	P999      float64          `json:"p999_ms"`                   //
 	Longest   float64          `json:"max_ms"`                    //
 	CPU       float64          `json:"cpu_s_per_1000_ops"`        // of all server processes
-	Loader    float64          `json:"loader_cpu_s_per_1000_ops"` // of the bench itself
+	BenchCPU  float64          `json:"loader_cpu_s_per_1000_ops"` // of the bench itself
 	Written   float64          `json:"bytes_written_per_op"`      // of all servers
 	Memory    int64            `json:"memory_bytes"`              // resident, all servers, at the end
 	Peak      int64            `json:"memory_peak_bytes"`         // the sum of each server's peak
@@ -66,10 +66,10 @@ type Result struct {
 	Idle float64 `json:"idle_cpu_percent,omitempty"`
 	// Machines has each machine's own figures. P50, P99 and P999 are then those of the slowest machine.
 	Machines []MachineResult `json:"machines,omitempty"`
-	// Failed says why the result is invalid, or is "" if it is valid.
-	Failed string `json:"failed,omitempty"`
-	// More holds figures that only this kind of cell has.
-	More map[Figure]float64 `json:"more,omitempty"`
+	// Failure says why the result is invalid, or is "" if it is valid.
+	Failure string `json:"failed,omitempty"`
+	// Extra holds figures that only this kind of cell has.
+	Extra map[Figure]float64 `json:"more,omitempty"`
 }
 
 // Figure names a figure that rows compare.
@@ -125,8 +125,8 @@ func (f Figure) IsTail() bool { return f == P99 || f == P999 || f == Slowest || 
 // LowerIsBetter reports whether a lower value is better.
 func (f Figure) LowerIsBetter() bool { return f != Rate }
 
-// Of returns this figure of a result.
-func (f Figure) Of(r Result) float64 {
+// ValueIn returns this figure of a result.
+func (f Figure) ValueIn(r Result) float64 {
 	switch f {
 	case Rate:
 		return r.Rate
@@ -152,17 +152,17 @@ func (f Figure) Of(r Result) float64 {
 		}
 		return r.leaderP50()
 	}
-	return r.More[f]
+	return r.Extra[f]
 }
 
 // Row compares one of our cells with a peer's, or with the best of several.
 type Row struct {
-	Name    string  `json:"row"`
-	What    string  `json:"what"`
-	Ours    Cell    `json:"ours"`
-	Peers   []Cell  `json:"peers"`
-	Figure  Figure  `json:"figure"`
-	AtLeast float64 `json:"at_least"` // the bound on ours divided by the peer's; an upper bound if lower is better
+	Name        string  `json:"row"`
+	Description string  `json:"what"`
+	Ours        Cell    `json:"ours"`
+	Peers       []Cell  `json:"peers"`
+	Figure      Figure  `json:"figure"`
+	Bound       float64 `json:"at_least"` // the bound on ours divided by the peer's; an upper bound if lower is better
 	// Stretch is a more ambitious bound, or 0.
 	Stretch float64 `json:"stretch"`
 }
@@ -175,11 +175,11 @@ type Pair struct {
 
 // Best returns the best valid result of the peers, or false if there is none.
 func (p Pair) Best(f Figure) (Result, bool) {
-	valid := slices.DeleteFunc(slices.Clone(p.Peers), func(r Result) bool { return r.Failed != "" })
+	valid := slices.DeleteFunc(slices.Clone(p.Peers), func(r Result) bool { return r.Failure != "" })
 	if len(valid) == 0 {
 		return Result{}, false
 	}
-	by := func(a, b Result) int { return cmp.Compare(f.Of(a), f.Of(b)) }
+	by := func(a, b Result) int { return cmp.Compare(f.ValueIn(a), f.ValueIn(b)) }
 	if f.LowerIsBetter() {
 		return slices.MinFunc(valid, by), true
 	}
@@ -189,10 +189,10 @@ func (p Pair) Best(f Figure) (Result, bool) {
 // Ratio returns our figure divided by the best peer's, or false if a side has no valid result.
 func (p Pair) Ratio(f Figure) (float64, bool) {
 	peer, ok := p.Best(f)
-	if !ok || p.Ours.Failed != "" || f.Of(peer) == 0 {
+	if !ok || p.Ours.Failure != "" || f.ValueIn(peer) == 0 {
 		return 0, false
 	}
-	return f.Of(p.Ours) / f.Of(peer), true
+	return f.ValueIn(p.Ours) / f.ValueIn(peer), true
 }
 
 // Comparison is a row together with its results.
@@ -228,11 +228,11 @@ func (c Comparison) Verdict() string {
 		return Median(ratios) >= goal
 	}
 	switch {
-	case c.AtLeast == 0:
+	case c.Bound == 0:
 		return "for information"
 	case c.Stretch != 0 && reaches(c.Stretch):
 		return "stretch"
-	case reaches(c.AtLeast):
+	case reaches(c.Bound):
 		return "holds"
 	}
 	return "missed"

@@ -11,7 +11,7 @@ import (
 )
 
 // A row compares our system with its peers (other systems) on one figure, such as the rate. A pair holds one run of
-// each system. AtLeast is the ratio of ours to the best peer that the row requires, and Stretch a more ambitious ratio.
+// each system. Bound is the ratio of ours to the best peer that the row requires, and Stretch a more ambitious ratio.
 
 func newResult(system string, rate, p50 float64) Result {
 	return Result{Cell: Cell{System: system, Protocol: "http", Op: "put", Users: 1, Size: 256}, Rate: rate, P50: p50}
@@ -32,7 +32,7 @@ func TestMedianIsTheMiddleValue(t *testing.T) {
 // peer result of the same pair of runs.
 func TestRatiosAreComputedPerPair(t *testing.T) {
 	failed := newResult("c", 1000, 1)
-	failed.Failed = "it lost a key"
+	failed.Failure = "it lost a key"
 	pair := func(ours float64, peers ...float64) Pair {
 		p := Pair{Ours: newResult("paxos", ours, ours/10), Peers: []Result{failed}}
 		for i, rate := range peers {
@@ -40,11 +40,11 @@ func TestRatiosAreComputedPerPair(t *testing.T) {
 		}
 		return p
 	}
-	c := Comparison{Row: Row{Figure: Rate, AtLeast: 2, Stretch: 4}, Pairs: []Pair{pair(10, 1, 5), pair(100, 20, 10), pair(30, 30, 2)}}
+	c := Comparison{Row: Row{Figure: Rate, Bound: 2, Stretch: 4}, Pairs: []Pair{pair(10, 1, 5), pair(100, 20, 10), pair(30, 30, 2)}}
 	if got := c.Ratios(); len(got) != 3 || got[0] != 2 || got[1] != 5 || got[2] != 1 {
 		t.Errorf("ratios of the rates = %v, want [2 5 1]", got)
 	}
-	if ours, peer, name := c.Sides(); ours != 30 || peer != 20 || name != "a http, b http" {
+	if ours, peer, name := c.Medians(); ours != 30 || peer != 20 || name != "a http, b http" {
 		t.Errorf("medians = %v, %v of the peers %q; want 30, 20 of a and b", ours, peer, name)
 	}
 	if c.Verdict() != "holds" {
@@ -72,7 +72,7 @@ func TestVerdictKnowsWhetherHigherOrLowerIsBetter(t *testing.T) {
 		{Rate, 2.9, 3, 4, "missed"}, {Rate, 3, 3, 4, "holds"}, {Rate, 4, 3, 4, "stretch"}, {Rate, 9, 0, 0, "for information"},
 		{P50, 0.6, 0.5, 0.3, "missed"}, {P50, 0.5, 0.5, 0.3, "holds"}, {P50, 0.3, 0.5, 0.3, "stretch"},
 	} {
-		c := Comparison{Row: Row{Figure: v.figure, AtLeast: v.atLeast, Stretch: v.stretch},
+		c := Comparison{Row: Row{Figure: v.figure, Bound: v.atLeast, Stretch: v.stretch},
 			Pairs: []Pair{{Ours: newResult("paxos", v.ratio, v.ratio), Peers: []Result{newResult("a", 1, 1)}}}}
 		if got := c.Verdict(); got != v.want {
 			t.Errorf("%+v: Verdict = %q, want %q", v, got, v.want)
@@ -110,11 +110,11 @@ func TestPageBlocksAreRegenerated(t *testing.T) {
 		Machine: Machine{Cores: 2, Memory: "8 GiB", Disk: "ext4", Kernel: "linux", Go: "go1"}}
 	etcd := []Result{newResult("etcd", 10000, 1)}
 	list := []Comparison{
-		{Row: Row{Name: "puts", What: "puts of all", Ours: newResult("paxos", 0, 0).Cell, Figure: Rate, AtLeast: 3},
+		{Row: Row{Name: "puts", Description: "puts of all", Ours: newResult("paxos", 0, 0).Cell, Figure: Rate, Bound: 3},
 			Source: source,
 			Pairs: []Pair{{Ours: newResult("paxos", 31000, 1), Peers: etcd},
 				{Ours: newResult("paxos", 29000, 1), Peers: etcd}}},
-		{Row: Row{Name: "before", What: "against before", Figure: Rate, Peers: []Cell{{System: "paxos/before"}}},
+		{Row: Row{Name: "before", Description: "against before", Figure: Rate, Peers: []Cell{{System: "paxos/before"}}},
 			Pairs: []Pair{{Ours: newResult("paxos/now", 500, 1), Peers: []Result{newResult("paxos/before", 100, 1)}}}},
 	}
 	const page = "# A\n<!-- bench: rows -->\nstale table\n<!-- end -->\nbetween\n<!-- bench: sources -->\n<!-- end " +
@@ -145,7 +145,7 @@ func TestPageBlocksAreRegenerated(t *testing.T) {
 		t.Errorf("regenerating changes the page: %v", err)
 	}
 	second := list[0]
-	second.What, second.Commit, second.Figure = "slow puts", "def5678", P99
+	second.Description, second.Commit, second.Figure = "slow puts", "def5678", P99
 	text, err = Page(page+"<!-- bench: tails -->\n<!-- end -->", append(list, second))
 	if err != nil || strings.Count(text, "Measured on") != 1 || strings.Count(text, "puts of all") != 1 ||
 		strings.Index(text, "slow puts") < strings.Index(text, "behind") {
@@ -195,10 +195,10 @@ func TestMachineReportsTheCostOfASystemCall(t *testing.T) {
 		t.Fatal(err)
 	}
 	var µs float64
-	if _, err := fmt.Sscanf(m.Call, "%f µs", &µs); err != nil || µs <= 0 {
-		t.Errorf("a system call costs %q: %v", m.Call, err)
+	if _, err := fmt.Sscanf(m.SyscallCost, "%f µs", &µs); err != nil || µs <= 0 {
+		t.Errorf("a system call costs %q: %v", m.SyscallCost, err)
 	}
-	if !strings.HasSuffix(m.String(), m.Call+" for a system call") {
+	if !strings.HasSuffix(m.String(), m.SyscallCost+" for a system call") {
 		t.Errorf("the machine is described as %s", m)
 	}
 }

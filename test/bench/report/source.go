@@ -33,16 +33,16 @@ type Machine struct {
 	Kernel string `json:"kernel"`
 	Go     string `json:"go"`
 	Disk   string `json:"file_system"`
-	// Call is the cost of a system call, which may be ten times higher in a virtual machine. It matters most for many
+	// SyscallCost is the cost of a system call, which may be ten times higher in a virtual machine. It matters most for many
 	// small requests.
-	Call string `json:"system_call,omitempty"`
+	SyscallCost string `json:"system_call,omitempty"`
 }
 
 // String describes the machine in one line.
 func (m Machine) String() string {
 	line := fmt.Sprintf("%d cores, %s of memory, %s, %s, %s", m.Cores, m.Memory, m.Disk, m.Kernel, m.Go)
-	if m.Call != "" {
-		line += ", " + m.Call + " for a system call"
+	if m.SyscallCost != "" {
+		line += ", " + m.SyscallCost + " for a system call"
 	}
 	return line
 }
@@ -64,7 +64,7 @@ func syscallCost() time.Duration {
 // ThisMachine describes the machine, with the disk that dir is on.
 func ThisMachine(dir string) (Machine, error) {
 	m := Machine{Cores: runtime.NumCPU(), Go: runtime.Version(), Memory: "?", Kernel: "?"}
-	m.Call = fmt.Sprintf("%.2f µs", syscallCost().Seconds()*1e6)
+	m.SyscallCost = fmt.Sprintf("%.2f µs", syscallCost().Seconds()*1e6)
 	if release, err := os.ReadFile("/proc/sys/kernel/osrelease"); err == nil {
 		m.Kernel = runtime.GOOS + " " + strings.TrimSpace(string(release))
 	}

@@ -23,11 +23,11 @@ func Text(w io.Writer, list []Comparison) error {
 	t := tabwriter.NewWriter(w, 0, 4, 2, ' ', 0)
 	fmt.Fprintln(t, "ROW\tFIGURE\tOURS\tPEER\tRATIO\t(LOWEST–HIGHEST)\tPAIRS\tDEMANDED\tSTRETCH\tVERDICT")
 	for _, c := range list {
-		ours, peer, name := c.Sides()
+		ours, peer, name := c.Medians()
 		ratios := c.Ratios()
 		fmt.Fprintf(t, "%s\t%s\t%s\t%s %s\t%s\t%s\t%d of %d\t%s\t%s\t%s\n", c.Name, c.Figure, formatNumber(ours),
 			formatNumber(peer), name, formatFactor(Median(ratios)), formatRange(ratios), len(ratios), len(c.Pairs),
-			formatBound(c, c.AtLeast), formatBound(c, c.Stretch), c.Verdict())
+			formatBound(c, c.Bound), formatBound(c, c.Stretch), c.Verdict())
 	}
 	if err := t.Flush(); err != nil {
 		return err
@@ -46,7 +46,7 @@ func Text(w io.Writer, list []Comparison) error {
 
 // rowsWithBound returns the rows that have a bound. The docs show only these.
 func rowsWithBound(list []Comparison) []Comparison {
-	return slices.DeleteFunc(slices.Clone(list), func(c Comparison) bool { return c.AtLeast == 0 })
+	return slices.DeleteFunc(slices.Clone(list), func(c Comparison) bool { return c.Bound == 0 })
 }
 
 // rowTable returns a Markdown table of the tail latencies if tails is set, and otherwise of the other results. It omits
@@ -59,14 +59,14 @@ func rowTable(list []Comparison, tails bool) string {
 		if c.Figure.IsTail() != tails {
 			continue
 		}
-		ours, peer, _ := c.Sides()
+		ours, peer, _ := c.Medians()
 		ratios := c.Ratios()
 		median := formatFactor(Median(ratios))
 		if c.peerIsBetter() {
 			median = "**" + median + "**"
 		}
 		fmt.Fprintf(&b, "| %s | %s | %s | %s | %s | %s |\n",
-			c.What, c.Figure.unit(), formatNumber(ours), formatNumber(peer), median, formatRange(ratios))
+			c.Description, c.Figure.unit(), formatNumber(ours), formatNumber(peer), median, formatRange(ratios))
 	}
 	return b.String()
 }
@@ -79,22 +79,22 @@ func (c Comparison) peerIsBetter() bool { return Median(c.Ratios()) > 1 == c.Fig
 func hostList(list []Comparison) string {
 	hosts := map[string]bool{}
 	for _, c := range rowsWithBound(list) {
-		c.Machine.Call = "" // the cost of a system call differs from run to run
+		c.Machine.SyscallCost = "" // the cost of a system call differs from run to run
 		hosts["Measured on "+c.Machine.String()+".\n"] = true
 	}
 	return strings.Join(slices.Sorted(maps.Keys(hosts)), "")
 }
 
-// Sides returns the medians of a row's figure for ours and for each pair's best peer, and that peer's name.
-func (c Comparison) Sides() (ours, peer float64, name string) {
+// Medians returns the medians of a row's figure for ours and for each pair's best peer, and that peer's name.
+func (c Comparison) Medians() (ours, peer float64, name string) {
 	var ourValues, peerValues []float64
 	names := map[string]bool{}
 	for _, p := range c.Pairs {
-		if p.Ours.Failed == "" {
-			ourValues = append(ourValues, c.Figure.Of(p.Ours))
+		if p.Ours.Failure == "" {
+			ourValues = append(ourValues, c.Figure.ValueIn(p.Ours))
 		}
 		if r, ok := p.Best(c.Figure); ok {
-			peerValues = append(peerValues, c.Figure.Of(r))
+			peerValues = append(peerValues, c.Figure.ValueIn(r))
 			names[r.System+" "+r.Protocol] = true
 		}
 	}
@@ -122,7 +122,7 @@ func Summaries(list []Comparison) []Summary {
 		if i < 0 {
 			all, i = append(all, Summary{Cell: r.Cell}), len(all)
 		}
-		if r.Failed != "" {
+		if r.Failure != "" {
 			all[i].failed++
 			return
 		}
@@ -175,7 +175,7 @@ func (s Summary) columnValues() []string {
 		formatMedian(func(r Result) float64 { return r.Rate }),
 		formatMedian(func(r Result) float64 { return r.P50 }), formatMedian(func(r Result) float64 { return r.P99 }),
 		formatMedian(func(r Result) float64 { return r.P999 }),
-		formatMedian(func(r Result) float64 { return r.CPU }), formatMedian(func(r Result) float64 { return r.Loader }),
+		formatMedian(func(r Result) float64 { return r.CPU }), formatMedian(func(r Result) float64 { return r.BenchCPU }),
 		formatMedian(func(r Result) float64 { return r.Written }),
 		formatMedian(func(r Result) float64 { return float64(r.Memory) / mib }),
 		formatMedian(func(r Result) float64 { return float64(r.Peak) / mib }), figures.Grouped(errors), runs}

@@ -61,7 +61,7 @@ func (b *bench) measureArchivedPut(ctx context.Context, sys system.System, r *re
 			// shorten the replay.
 			replay := system.Paxosctl(ctx, program, "backup", "changes", archiveURL, "bench/none", endpoint)
 			err := replay.Run()
-			r.More = map[report.Figure]float64{report.Replay: 100 * time.Since(begun).Seconds() / writeTime.Seconds()}
+			r.Extra = map[report.Figure]float64{report.Replay: 100 * time.Since(begun).Seconds() / writeTime.Seconds()}
 			return err
 		})
 }
@@ -72,7 +72,7 @@ func (b *bench) measureArchivedBase(ctx context.Context, sys system.System, r *r
 	}
 	return b.withFollower(ctx, sys, func(f *system.Follower) error {
 		usage, err := f.MeasureUsage()
-		r.More = map[report.Figure]float64{report.FollowerPeak: float64(usage.Peak) / mebibyte}
+		r.Extra = map[report.Figure]float64{report.FollowerPeak: float64(usage.Peak) / mebibyte}
 		if usage.Written > 0 {
 			return fmt.Errorf("the follower has written %d bytes to a disk", usage.Written)
 		}

@@ -75,12 +75,12 @@ func (b *bench) measure(ctx context.Context, c report.Cell) (report.Result, erro
 		return r, context.Cause(ctx)
 	}
 	if err != nil {
-		r.Failed = err.Error()
+		r.Failure = err.Error()
 		b.logf("%s FAILED: %v", c, err)
 		return r, nil
 	}
-	if len(r.More) > 0 {
-		b.logf("%s: %v", c, r.More)
+	if len(r.Extra) > 0 {
+		b.logf("%s: %v", c, r.Extra)
 	}
 	if op := load.Op(c.Op); op == largeStoreOp || op == catchUp || op == archivedBase {
 		return r, nil
@@ -98,7 +98,7 @@ func (b *bench) measure(ctx context.Context, c report.Cell) (report.Result, erro
 		return r, nil
 	}
 	b.logf("%s: %.0f ops/s, p50 %.2f ms, p99 %.1f ms, %.4f CPU s per 1,000 (bench %.4f), %d errors, %d keys read back",
-		c, r.Rate, r.P50, r.P99, r.CPU, r.Loader, countErrors(r), r.Checked)
+		c, r.Rate, r.P50, r.P99, r.CPU, r.BenchCPU, countErrors(r), r.Checked)
 	return r, nil
 }
 
@@ -112,7 +112,7 @@ func countErrors(r report.Result) (n int64) {
 // spec returns the load of a cell.
 func (s settings) spec(c report.Cell) load.Spec {
 	spec := load.Spec{Op: load.Op(c.Op), Users: c.Users, Size: c.Size, Keys: s.keys, Warmup: s.warmup,
-		Interval: s.interval, Intervals: s.intervals, Sample: s.sample, Interrupting: s.preemptServers}
+		Interval: s.interval, Intervals: s.intervals, Sample: s.sample, PreemptServers: s.preemptServers}
 	if c.HasMachines() {
 		spec.Groups = members.Size
 		if c.Delay > 0 {
@@ -140,7 +140,7 @@ func (b *bench) runLoad(ctx context.Context, sys system.System, r *report.Result
 	}
 	defer func() { _ = connector.Close() }()
 	spec := b.spec(r.Cell)
-	users, err := load.NewCrowd(spec, connector)
+	users, err := load.NewUserPool(spec, connector)
 	if err != nil {
 		return err
 	}
@@ -162,8 +162,8 @@ func (b *bench) runLoad(ctx context.Context, sys system.System, r *report.Result
 	if r.Checked, err = users.Check(ctx); err != nil {
 		return err
 	}
-	if o.Failed() > maxErrorRatio {
-		return fmt.Errorf("%.2f %% of all operations went wrong, more than %.1f %%: %v", 100*o.Failed(),
+	if o.FailedFraction() > maxErrorRatio {
+		return fmt.Errorf("%.2f %% of all operations went wrong, more than %.1f %%: %v", 100*o.FailedFraction(),
 			100*maxErrorRatio, o.Errors)
 	}
 	if o.Rate() < minRateRatio*spec.Rate {
@@ -186,14 +186,14 @@ func ms(d time.Duration) float64 { return float64(d) / float64(time.Millisecond)
 func fillResult(r *report.Result, o load.Outcome, s *usageMeter) {
 	r.Rate, r.Intervals, r.Ops, r.Errors = o.Rate(), o.Rates, o.Ops, o.Errors
 	r.P50, r.P99, r.P999, r.Longest = ms(o.Latency.Quantile(0.5)), ms(o.Latency.Quantile(0.99)), ms(o.Latency.Quantile(0.999)), ms(o.Latency.Max())
-	r.Memory, r.Peak, r.PSS = s.after.Memory, s.after.Peak, s.after.Owned
+	r.Memory, r.Peak, r.PSS = s.after.Memory, s.after.Peak, s.after.PSS
 	fillMachines(r, o.Groups, o.Seconds)
 	if o.Ops == 0 {
 		return
 	}
 	ops := float64(o.Ops)
 	r.CPU = (s.after.CPU - s.before.CPU) / ops * 1000
-	r.Loader = (s.benchAfter.CPU - s.benchBefore.CPU) / ops * 1000
+	r.BenchCPU = (s.benchAfter.CPU - s.benchBefore.CPU) / ops * 1000
 	r.Written = float64(s.after.Written-s.before.Written) / ops
 }
 

@@ -62,7 +62,7 @@ func Command(ctx context.Context, args []string, stdout, stderr io.Writer) int {
 	switch {
 	case o.list:
 		for _, r := range rows {
-			fmt.Fprintf(stdout, "%-26s %s\n", r.Name, r.What)
+			fmt.Fprintf(stdout, "%-26s %s\n", r.Name, r.Description)
 		}
 		return 0
 	case o.page != "" || o.chart != "":

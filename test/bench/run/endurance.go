@@ -38,7 +38,7 @@ func (b *bench) measureEndurance(ctx context.Context, sys system.System, r *repo
 	spec := b.spec(r.Cell)
 	spec.Op, spec.Interval, spec.Intervals, spec.Ops = load.Put, enduranceInterval,
 		int(enduranceTime/enduranceInterval), enduranceWrites
-	users, err := load.NewCrowd(spec, connector)
+	users, err := load.NewUserPool(spec, connector)
 	if err != nil {
 		return err
 	}
@@ -57,13 +57,13 @@ func (b *bench) measureEndurance(ctx context.Context, sys system.System, r *repo
 	if err != nil {
 		return err
 	}
-	r.More = ratesByLogLength(o.Rates)
-	r.More["ops/s at the end"] = medianAround(o.Rates, len(o.Rates)-1)
-	r.More["elections"] = float64(after - before)
+	r.Extra = ratesByLogLength(o.Rates)
+	r.Extra["ops/s at the end"] = medianAround(o.Rates, len(o.Rates)-1)
+	r.Extra["elections"] = float64(after - before)
 	if r.Checked, err = users.Check(ctx); err != nil {
 		return err
 	}
-	return checkEndurance(r, medianAround(o.Rates, len(o.Rates)-1), after-before, o.Failed())
+	return checkEndurance(r, medianAround(o.Rates, len(o.Rates)-1), after-before, o.FailedFraction())
 }
 
 // ratesByLogLength returns the rates at the times when the log reached 100,000 writes, a million, and so on.
@@ -92,7 +92,7 @@ func rateFigure(writes float64) report.Figure {
 
 // checkEndurance returns an error if a long run misses a requirement. last is the rate at its end.
 func checkEndurance(r *report.Result, last float64, elections int64, failed float64) error {
-	finalRate, reachedLength := r.More[rateFigure(enduranceWrites)]
+	finalRate, reachedLength := r.Extra[rateFigure(enduranceWrites)]
 	finalRate = min(finalRate, last)
 	switch {
 	case elections > 0:
@@ -101,9 +101,9 @@ func checkEndurance(r *report.Result, last float64, elections int64, failed floa
 		return fmt.Errorf("%.2f %% of all operations went wrong: %v", 100*failed, r.Errors)
 	case !reachedLength:
 		return fmt.Errorf("only %d writes in %v; the log was to have %d", r.Ops, 2*enduranceTime, enduranceWrites)
-	case finalRate < minRateRetained*r.More[rateFigure(enduranceWrites/10)]:
+	case finalRate < minRateRetained*r.Extra[rateFigure(enduranceWrites/10)]:
 		return fmt.Errorf("it is not flat: %.0f ops/s at %d writes or at the end, %.0f at a tenth of that", finalRate,
-			enduranceWrites, r.More[rateFigure(enduranceWrites/10)])
+			enduranceWrites, r.Extra[rateFigure(enduranceWrites/10)])
 	}
 	return nil
 }

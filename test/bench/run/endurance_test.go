@@ -37,10 +37,10 @@ func TestCheckEnduranceDetectsBadRuns(t *testing.T) {
 		{"a collapse at the end", collapsed, 0, 0, "not flat"},
 		{"a brief drop", briefDrop, 0, 0, ""},
 	} {
-		r := &report.Result{More: ratesByLogLength(c.rates)}
+		r := &report.Result{Extra: ratesByLogLength(c.rates)}
 		err := checkEndurance(r, medianAround(c.rates, len(c.rates)-1), c.elections, c.failed)
 		if (err == nil) != (c.want == "") || err != nil && !strings.Contains(err.Error(), c.want) {
-			t.Errorf("%s: checkEndurance = %v, want %q; rates %v", c.name, err, c.want, r.More)
+			t.Errorf("%s: checkEndurance = %v, want %q; rates %v", c.name, err, c.want, r.Extra)
 		}
 	}
 	if more := ratesByLogLength(flat); len(more) != 3 || more["ops/s at 10000000"] != 20_000 {

@@ -51,10 +51,10 @@ func (b *bench) measureFailover(ctx context.Context, sys system.System, r *repor
 	}
 	defer func() { _ = connector.Close() }()
 	var outages load.Outage
-	users, err := load.NewCrowd(load.Spec{Op: load.Put, Users: r.Users, Size: r.Size, Keys: 8,
+	users, err := load.NewUserPool(load.Spec{Op: load.Put, Users: r.Users, Size: r.Size, Keys: 8,
 		Warmup: b.warmup, Interval: afterKill, Intervals: 1,
-		Rate: probeRate, Patience: probeTimeout, Acked: outages.Acked, Sample: b.sample,
-		Interrupting: b.preemptServers},
+		Rate: probeRate, RetryFor: probeTimeout, OnAck: outages.RecordAck, Sample: b.sample,
+		PreemptServers: b.preemptServers},
 		connector)
 	if err != nil {
 		return err

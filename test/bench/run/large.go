@@ -53,7 +53,7 @@ func (b *bench) measureLarge(ctx context.Context, sys system.System, r *report.R
 		return err
 	}
 	l := &largeRun{bench: b, sys: sys, workload: etcd.NewLarge(user, r.Keys, r.Size), result: r}
-	l.workload.Repeats, r.More = toleratedErrors(r.Cell), map[report.Figure]float64{}
+	l.workload.ShouldRetry, r.Extra = toleratedErrors(r.Cell), map[report.Figure]float64{}
 	for _, s := range []step{
 		{"fill", report.FillCPU, l.fill},
 		{"list", report.ListCPU, l.list},
@@ -100,7 +100,7 @@ func (l *largeRun) runStep(ctx context.Context, s step) error {
 	if err != nil {
 		return err
 	}
-	l.result.More[s.cpu] = after.CPU - before.CPU
+	l.result.Extra[s.cpu] = after.CPU - before.CPU
 	return awaitProfiles()
 }
 
@@ -114,9 +114,9 @@ func (l *largeRun) fill(ctx context.Context) error {
 	r.Ops, r.Rate = int64(r.Keys), float64(r.Keys)/time.Since(begun).Seconds()
 	r.Longest = ms(l.workload.Slowest)
 	usage, err := awaitQuiet(ctx, l.sys.Processes())
-	r.Memory, r.Peak, r.PSS = usage.Memory, usage.Peak, usage.Owned
-	r.More[report.FillWritten] = float64(usage.Written) / members.Size / mebibyte
-	r.More[report.Anonymous] = float64(usage.Anonymous) / members.Size / mebibyte
+	r.Memory, r.Peak, r.PSS = usage.Memory, usage.Peak, usage.PSS
+	r.Extra[report.FillWritten] = float64(usage.Written) / members.Size / mebibyte
+	r.Extra[report.Anonymous] = float64(usage.Anonymous) / members.Size / mebibyte
 	return err
 }
 
@@ -145,7 +145,7 @@ func (l *largeRun) list(ctx context.Context) error {
 	keys := l.result.Keys
 	took, err := l.workload.List(ctx, min(maxPages, keys/etcd.PageKeys, maxCounted/keys))
 	if err == nil {
-		l.result.More[report.PageP50] = report.Median(took)
+		l.result.Extra[report.PageP50] = report.Median(took)
 	}
 	return err
 }
@@ -183,7 +183,7 @@ func (l *largeRun) restart(ctx context.Context) error {
 	if err := l.sys.(system.Restarter).KillAndRestart(ctx); err != nil {
 		return err
 	}
-	l.result.More[report.Start] = time.Since(begun).Seconds()
+	l.result.Extra[report.Start] = time.Since(begun).Seconds()
 	_, err := awaitQuiet(ctx, l.sys.Processes())
 	return err
 }

@@ -49,7 +49,7 @@ func (b *bench) runLoadOnMachines(ctx context.Context, sys system.System, r *rep
 	if r.Delay == 0 {
 		return nil
 	}
-	r.More = map[report.Figure]float64{"link p50 ms": ms(network.Delay(0.5)), "link p99 ms": ms(network.Delay(0.99))}
+	r.Extra = map[report.Figure]float64{"link p50 ms": ms(network.Delay(0.5)), "link p99 ms": ms(network.Delay(0.99))}
 	if before != after {
 		return errors.New("the leader changed, so no machine has the latency of a leader")
 	}
@@ -71,7 +71,7 @@ func samplePSS(ctx context.Context, pids []int) (highest func() (int64, error)) 
 		for err == nil && load.Wait(ctx, pssEvery) == nil {
 			var usage system.Usage
 			usage, err = system.MeasureUsage(pids)
-			peak = max(peak, usage.Owned)
+			peak = max(peak, usage.PSS)
 		}
 	}()
 	return func() (int64, error) {
@@ -119,6 +119,6 @@ func (b *bench) measureIdle(ctx context.Context, sys system.System, r *report.Re
 	if err != nil {
 		return err
 	}
-	r.Idle, r.Memory, r.PSS = 100*(after.CPU-before.CPU)/seconds, after.Memory, after.Owned
+	r.Idle, r.Memory, r.PSS = 100*(after.CPU-before.CPU)/seconds, after.Memory, after.PSS
 	return nil
 }

@@ -127,7 +127,7 @@ func (o *overloadRun) measureBesideGreedyUsers(ctx context.Context,
 	r.Ops, r.Errors = done.Load(), map[string]int64{"greedy calls": failed.Load()}
 	r.Rate = float64(r.Ops) / time.Since(begun).Seconds()
 	r.P50, r.P99, r.P999 = ms(took.Quantile(0.5)), ms(took.Quantile(0.99)), ms(took.Quantile(0.999))
-	r.Longest, r.More = ms(took.Max()), map[report.Figure]float64{report.SmallP99: r.P99}
+	r.Longest, r.Extra = ms(took.Max()), map[report.Figure]float64{report.SmallP99: r.P99}
 	if r.Ops == 0 {
 		return errors.New("no call of the greedy users succeeded")
 	}
@@ -180,6 +180,6 @@ func (o *overloadRun) catchUp(ctx context.Context, leader int) error {
 	if err := o.sys.(system.Restarter).StartMachine(ctx, o.follower, key); err != nil {
 		return err
 	}
-	r.More = map[report.Figure]float64{report.CatchUp: time.Since(begun).Seconds()}
+	r.Extra = map[report.Figure]float64{report.CatchUp: time.Since(begun).Seconds()}
 	return nil
 }

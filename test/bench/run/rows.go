@@ -35,7 +35,7 @@ type rowSpec struct {
 }
 
 func (p rowSpec) row() report.Row {
-	r := report.Row{Name: p.name, What: p.description, Figure: cmp.Or(p.figure, report.Rate), AtLeast: p.bound,
+	r := report.Row{Name: p.name, Description: p.description, Figure: cmp.Or(p.figure, report.Rate), Bound: p.bound,
 		Stretch: p.stretch}
 	for i, side := range strings.Split(p.ours+", "+p.peers, ", ") {
 		system, protocol, _ := strings.Cut(side, " ")
@@ -193,7 +193,7 @@ func selectRows(patterns string) ([]report.Row, error) {
 			if err != nil {
 				return nil, fmt.Errorf("-rows %q: %w", p, err)
 			}
-			if ok || p == "all" || p == "demanded" && r.AtLeast != 0 {
+			if ok || p == "all" || p == "demanded" && r.Bound != 0 {
 				want[r.Name], found = true, true
 			}
 		}

@@ -115,7 +115,7 @@ func (b *bench) measurePair(ctx context.Context, row report.Row, n int, measured
 		if _, ok := measured[c]; ok {
 			continue
 		}
-		r := report.Result{Cell: c, Failed: leftOut}
+		r := report.Result{Cell: c, Failure: leftOut}
 		if b.isSelected(c) {
 			if r, err = b.measure(ctx, c); err != nil {
 				return p, err
@@ -141,8 +141,8 @@ func failureReasons(list []report.Comparison) (reasons []string) {
 	for _, c := range list {
 		for _, p := range c.Pairs {
 			for _, r := range append([]report.Result{p.Ours}, p.Peers...) {
-				if r.Failed != "" && r.Failed != leftOut && !slices.Contains(reasons, r.Cell.String()+": "+r.Failed) {
-					reasons = append(reasons, r.Cell.String()+": "+r.Failed)
+				if r.Failure != "" && r.Failure != leftOut && !slices.Contains(reasons, r.Cell.String()+": "+r.Failure) {
+					reasons = append(reasons, r.Cell.String()+": "+r.Failure)
 				}
 			}
 		}

@@ -38,7 +38,7 @@ func TestRunMeasuresOurSystemAndAPeer(t *testing.T) {
 	}
 	p := f.Rows[0].Pairs[0]
 	for _, r := range append(p.Peers, p.Ours) {
-		if r.Failed != "" || r.Rate <= 0 || r.P50 <= 0 || r.P99 < r.P50 || r.CPU <= 0 || r.Written <= 0 ||
+		if r.Failure != "" || r.Rate <= 0 || r.P50 <= 0 || r.P99 < r.P50 || r.CPU <= 0 || r.Written <= 0 ||
 			r.Memory < 10<<20 || r.Peak < r.Memory || r.Checked < 16 {
 			text, _ := json.Marshal(r)
 			t.Errorf("implausible result: %s", text)
@@ -82,7 +82,7 @@ func TestEveryRowCanBeMeasured(t *testing.T) {
 	}
 	names := map[string]bool{}
 	for _, r := range rows {
-		if names[r.Name] || r.What == "" || r.Figure == "" {
+		if names[r.Name] || r.Description == "" || r.Figure == "" {
 			t.Errorf("row %q: duplicate, or without a description", r.Name)
 		}
 		names[r.Name] = true

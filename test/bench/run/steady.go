@@ -63,7 +63,7 @@ func (b *bench) measureSteady(ctx context.Context, sys system.System, r *report.
 		}
 	}
 	b.setStatus("%s: measuring", r.Cell)
-	puts := &load.Steady{Connector: connector, Rate: r.Pace, Size: r.Size, Excuses: toleratedErrors(r.Cell)}
+	puts := &load.Steady{Connector: connector, Rate: r.Pace, Size: r.Size, IsTolerated: toleratedErrors(r.Cell)}
 	awaitProfiles := b.startProfiles(ctx, sys, r.Cell, b.warmup)
 	err = puts.Run(ctx, func(ctx context.Context) error { return errors.Join(load.Wait(ctx, b.warmup), during(ctx)) })
 	if err = errors.Join(err, awaitProfiles()); err != nil {
@@ -101,7 +101,7 @@ func (b *bench) prepareMaintenance(ctx context.Context, sys system.System, conne
 		return nil, err
 	}
 	workload := etcd.NewLarge(user, c.Keys, maintainedBytes)
-	workload.Repeats = toleratedErrors(c)
+	workload.ShouldRetry = toleratedErrors(c)
 	if err := workload.Fill(ctx); err != nil {
 		return nil, err
 	}
@@ -113,7 +113,7 @@ func (b *bench) prepareMaintenance(ctx context.Context, sys system.System, conne
 			return err
 		}
 		b.logf("the backup took %.1f s", time.Since(begun).Seconds())
-		if err := workload.ThinOut(ctx); err != nil {
+		if err := workload.DeleteMostKeys(ctx); err != nil {
 			return err
 		}
 		err := load.Wait(ctx, max(maintenanceTime-time.Since(begun), maintenanceTime/4))

@@ -137,7 +137,7 @@ func (o *Ours) Connect(protocol string) (Connector, error) {
 		return nil, fmt.Errorf("paxos over %q: %w", protocol, ErrUnsupported)
 	}
 	connector := &HTTPConnector{NewUser: NewRESTUser}
-	for _, n := range o.cluster.Of(paxos.ClientRole) {
+	for _, n := range o.cluster.NodesWithRole(paxos.ClientRole) {
 		connector.Addresses = append(connector.Addresses, n.Address)
 	}
 	return connector, nil

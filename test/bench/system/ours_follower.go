@@ -19,7 +19,7 @@ type Follower struct{ process *exec.Cmd }
 // Follow starts a follower, and returns when it has stored its first base (a full snapshot). program is the path of
 // paxosctl.
 func (o *Ours) Follow(ctx context.Context, program string, args ...string) (*Follower, error) {
-	endpoint := o.cluster.Of(paxos.ClientRole)[0].Address
+	endpoint := o.cluster.NodesWithRole(paxos.ClientRole)[0].Address
 	process := Paxosctl(ctx, program, append([]string{"backup", "--follow", "--endpoints", endpoint}, args...)...)
 	out, err := process.StdoutPipe()
 	if err = errors.Join(err, process.Start()); err != nil {

@@ -15,7 +15,7 @@ type Usage struct {
 	CPU       float64 // seconds, user and system, all threads
 	Written   int64   // bytes that went to disks
 	Memory    int64   // bytes that are resident
-	Owned     int64   // the same, with a page that several processes share divided among them (PSS)
+	PSS       int64   // the same, with a page that several processes share divided among them (PSS)
 	Anonymous int64   // the resident bytes that are not pages of files
 	Peak      int64   // the sum of each process's peak resident bytes since ResetPeak
 }
@@ -31,7 +31,7 @@ func MeasureUsage(pids []int) (Usage, error) {
 		sum.CPU += usage.CPU
 		sum.Written += usage.Written
 		sum.Memory += usage.Memory
-		sum.Owned += usage.Owned
+		sum.PSS += usage.PSS
 		sum.Anonymous += usage.Anonymous
 		sum.Peak += usage.Peak
 	}
@@ -52,7 +52,7 @@ func readUsage(pid int) (usage Usage, err error) {
 	if usage.Memory, err = readProcNumber(pid, "status", "VmRSS:", 1024); err != nil {
 		return usage, err
 	}
-	if usage.Owned, err = readProcNumber(pid, "smaps_rollup", "Pss:", 1024); err != nil {
+	if usage.PSS, err = readProcNumber(pid, "smaps_rollup", "Pss:", 1024); err != nil {
 		return usage, err
 	}
 	if usage.Anonymous, err = readProcNumber(pid, "status", "RssAnon:", 1024); err != nil {

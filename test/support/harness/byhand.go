@@ -14,9 +14,9 @@ import (
 	"paxos/test/support/testutil"
 )
 
-// ByHand describes a cluster on which to run lessons 4 and 5 of docs/guides/course.md: a round of Paxos by hand, and a
+// CourseLessons describes a cluster on which to run lessons 4 and 5 of docs/guides/course.md: a round of Paxos by hand, and a
 // duel of proposers.
-type ByHand struct {
+type CourseLessons struct {
 	Root    string                            // the top of the repository
 	Nodes   map[paxos.RoleName][]paxos.NodeID // these replace the guide's nodes, in order
 	Address func(paxos.NodeID) string
@@ -24,8 +24,8 @@ type ByHand struct {
 	Kubectl string
 }
 
-// Play runs the guide's curl commands, and compares their output with its examples. "…" in an example matches any text.
-func (h ByHand) Play(t testing.TB) {
+// Run runs the guide's curl commands, and compares their output with its examples. "…" in an example matches any text.
+func (h CourseLessons) Run(t testing.TB) {
 	var pairs []string
 	for role, port := range map[paxos.RoleName]int{
 		paxos.ProposerRole: 3001, paxos.AcceptorRole: 4001, paxos.LearnerRole: 5001, paxos.ClientRole: 6001} {

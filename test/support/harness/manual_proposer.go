@@ -12,9 +12,9 @@ import (
 	"paxos/paxos"
 )
 
-// Student sends Paxos messages by hand, under the proposer name "me", as a reader of docs/guides/course.md does. It
+// ManualProposer sends Paxos messages by hand, under the proposer name "me", as a reader of docs/guides/course.md does. It
 // records the acknowledged writes and the accepted values, to check that the messages do no damage.
-type Student struct {
+type ManualProposer struct {
 	api       *API
 	header    paxos.Envelope // an acceptor's reply, for its cluster and configuration
 	Acceptors []paxos.NodeID
@@ -27,9 +27,9 @@ type Student struct {
 	Answers  map[string]int          // counts of responses, by route and status
 }
 
-// NewStudent waits until the cluster has the newest version, and writes one key.
-func (a *API) NewStudent() *Student {
-	s := &Student{api: a, Acceptors: a.IDs(paxos.AcceptorRole),
+// NewManualProposer waits until the cluster has the newest version, and writes one key.
+func (a *API) NewManualProposer() *ManualProposer {
+	s := &ManualProposer{api: a, Acceptors: a.IDs(paxos.AcceptorRole),
 		store: a.Store(), accepted: map[string]paxos.Digest{}, Answers: map[string]int{}}
 	a.AwaitVersion(paxos.Reads) // the newest version that this program reads
 	s.Write()
@@ -42,7 +42,7 @@ func (a *API) NewStudent() *Student {
 }
 
 // Write writes a new key.
-func (s *Student) Write() {
+func (s *ManualProposer) Write() {
 	key := fmt.Sprint("key", len(s.Written))
 	s.api.Await(Patience, "a write is acknowledged", func() bool {
 		w, err := s.store.Put(Context(s.api.t), key, key)
@@ -53,12 +53,12 @@ func (s *Student) Write() {
 }
 
 // Envelope addresses a message to a node.
-func (s *Student) Envelope(to paxos.NodeID, m paxos.Message) paxos.Envelope {
+func (s *ManualProposer) Envelope(to paxos.NodeID, m paxos.Message) paxos.Envelope {
 	return paxos.Envelope{From: "me", To: to, Cluster: s.header.Cluster, Config: s.header.Config, Message: m}
 }
 
 // Post posts a message, and returns the status and the body of the answer. The status is 0 if the node is down.
-func (s *Student) Post(to paxos.NodeID, m paxos.Message, binary bool) (int, []byte) {
+func (s *ManualProposer) Post(to paxos.NodeID, m paxos.Message, binary bool) (int, []byte) {
 	contentType, body := "application/x-paxos", paxos.AppendEnvelope(nil, s.Envelope(to, m))
 	if !binary {
 		contentType = "application/json"
@@ -89,7 +89,7 @@ func (s *Student) Post(to paxos.NodeID, m paxos.Message, binary bool) (int, []by
 }
 
 // Ask sends m to an acceptor, and returns the reply if it has type T.
-func Ask[T paxos.Message](s *Student, to paxos.NodeID, m paxos.Message) (answer T, ok bool) {
+func Ask[T paxos.Message](s *ManualProposer, to paxos.NodeID, m paxos.Message) (answer T, ok bool) {
 	_, body := s.Post(to, m, true)
 	e, _ := paxos.DecodeEnvelope(body)
 	answer, ok = e.Message.(T)
@@ -97,7 +97,7 @@ func Ask[T paxos.Message](s *Student, to paxos.NodeID, m paxos.Message) (answer 
 }
 
 // Survey returns the highest promise, and the first slot that no acceptor has used.
-func (s *Student) Survey() (promise paxos.Ballot, unused paxos.Slot) {
+func (s *ManualProposer) Survey() (promise paxos.Ballot, unused paxos.Slot) {
 	for _, id := range s.Acceptors {
 		if m, _ := Ask[paxos.Surveyed](s, id, paxos.Survey{}); promise.Less(m.Promise) {
 			promise = m.Promise
@@ -120,7 +120,7 @@ func Proposal(b paxos.Ballot, slot paxos.Slot, v paxos.Value) paxos.Accept {
 
 // CheckAll fails the test unless all nodes run, every learner has every acknowledged write, and audit finds no
 // violation.
-func (s *Student) CheckAll(audit func() (code int, output string)) {
+func (s *ManualProposer) CheckAll(audit func() (code int, output string)) {
 	s.Write()
 	for _, id := range s.api.IDs(paxos.LearnerRole) {
 		for _, key := range s.Written {

@@ -99,19 +99,19 @@ func (r *ReadChecker) read(id paxos.NodeID, counter *counterKey) error {
 	return nil
 }
 
-// Tally counts acknowledged writes, valid reads and refused reads.
-type Tally struct{ Writes, Reads, Refusals int64 }
+// ReadCounts counts acknowledged writes, valid reads and refused reads.
+type ReadCounts struct{ Writes, Reads, Refusals int64 }
 
-func (r *ReadChecker) counts() Tally {
-	return Tally{r.writes.Load(), r.reads.Load(), r.refusals.Load()}
+func (r *ReadChecker) counts() ReadCounts {
+	return ReadCounts{r.writes.Load(), r.reads.Load(), r.refusals.Load()}
 }
 
-func (t Tally) since(old Tally) Tally {
-	return Tally{t.Writes - old.Writes, t.Reads - old.Reads, t.Refusals - old.Refusals}
+func (t ReadCounts) since(old ReadCounts) ReadCounts {
+	return ReadCounts{t.Writes - old.Writes, t.Reads - old.Reads, t.Refusals - old.Refusals}
 }
 
 // During waits for at least the given time, and returns what happened meanwhile.
-func (r *ReadChecker) During(length time.Duration, what string) Tally {
+func (r *ReadChecker) During(length time.Duration, what string) ReadCounts {
 	r.api.t.Helper()
 	before := r.counts()
 	sleep.For(r.api.t.Context(), length)

@@ -5,16 +5,16 @@ import (
 	"time"
 )
 
-// Sum is one acknowledged increment of a counter: when it began and ended, and its result.
-type Sum struct {
+// Increment is one acknowledged increment of a counter: when it began and ended, and its result.
+type Increment struct {
 	Begun, End time.Time
 	Value      int64 // the counter's value right after the increment
 }
 
-// JudgeSums checks the increments of a counter that began at 0 and is now at last, and returns the violations. unknown
+// JudgeIncrements checks the increments of a counter that began at 0 and is now at last, and returns the violations. unknown
 // is the number of further increments whose outcome is unknown. Each result shows the counter's value, so no search is
 // needed: all results must differ, and an increment that began after another ended must get a higher value.
-func JudgeSums(sums []Sum, unknown int, last int64) []string {
+func JudgeIncrements(sums []Increment, unknown int, last int64) []string {
 	var violations []string
 	seen := map[int64]bool{}
 	for i, s := range sums {

@@ -9,8 +9,8 @@ import (
 	"paxos/paxos"
 )
 
-// Bound is the time in which a cluster must settle after a start, a fault or a repair.
-const Bound = 5 * time.Second
+// SettleTime is the time in which a cluster must settle after a start, a fault or a repair.
+const SettleTime = 5 * time.Second
 
 // OneOfEach returns an Options.Nodes with one node of each role.
 func OneOfEach() map[paxos.RoleName]int {
@@ -22,7 +22,7 @@ func OneOfEach() map[paxos.RoleName]int {
 // Until fails the test unless a condition holds within Bound.
 func (c *Cluster) Until(what string, condition func() bool) {
 	c.t.Helper()
-	c.Within(Bound, fmt.Sprintf("%q", what), func() error {
+	c.Within(SettleTime, fmt.Sprintf("%q", what), func() error {
 		if !condition() {
 			return errors.New("the condition is false")
 		}

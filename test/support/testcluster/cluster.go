@@ -53,8 +53,8 @@ type Options struct {
 	// GossipKey encrypts the gossip. With TLS too, a new cluster is closed: it requires a credential from its first
 	// start.
 	GossipKey bool
-	// DrawTLS lets testutil.Secure decide whether TLS is set.
-	DrawTLS bool
+	// RandomTLS lets testutil.Secure decide whether TLS is set.
+	RandomTLS bool
 	// Memory is the bytes that each process divides into its memory budget. It does not change the limit on the state's
 	// size.
 	Memory int64
@@ -62,10 +62,10 @@ type Options struct {
 	Stopped bool
 }
 
-// ResolveTLS returns the options with DrawTLS resolved into TLS.
+// ResolveTLS returns the options with RandomTLS resolved into TLS.
 func (o Options) ResolveTLS(t testing.TB) Options {
 	t.Helper()
-	o.TLS, o.DrawTLS = o.TLS || o.DrawTLS && testutil.Secure(t), false
+	o.TLS, o.RandomTLS = o.TLS || o.RandomTLS && testutil.Secure(t), false
 	return o
 }
 

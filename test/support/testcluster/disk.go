@@ -61,8 +61,8 @@ func (h *Host) Dir(role paxos.RoleName) string {
 // CopyDisk returns a copy of the host's disk as it is now. The host may be running.
 func (h *Host) CopyDisk() *memfs.Disk { return h.Disk.Clone() }
 
-// PutBack replaces the directories of these roles, or else the whole disk, with those of a copy. The host must be down.
-func (h *Host) PutBack(copied *memfs.Disk, roles ...paxos.RoleName) {
+// ReplaceDisk replaces the directories of these roles, or else the whole disk, with those of a copy. The host must be down.
+func (h *Host) ReplaceDisk(copied *memfs.Disk, roles ...paxos.RoleName) {
 	h.cluster.Logf("put another disk into %s %v", h, roles)
 	if h.Running() {
 		h.cluster.t.Fatalf("%s is running", h)
@@ -71,12 +71,12 @@ func (h *Host) PutBack(copied *memfs.Disk, roles ...paxos.RoleName) {
 		h.Disk = copied.Clone()
 	}
 	for _, role := range roles {
-		testutil.Must(h.cluster.t, h.Disk.Graft(h.Dir(role), copied))
+		testutil.Must(h.cluster.t, h.Disk.CopyDirFrom(h.Dir(role), copied))
 	}
 }
 
 // Wipe empties the directories of these roles, or else the whole disk. The host must be down.
-func (h *Host) Wipe(roles ...paxos.RoleName) { h.PutBack(memfs.New(), roles...) }
+func (h *Host) Wipe(roles ...paxos.RoleName) { h.ReplaceDisk(memfs.New(), roles...) }
 
 // volume is a disk as one run of a process sees it. It implements wal.Volume.
 type volume struct {

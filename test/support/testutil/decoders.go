@@ -18,8 +18,8 @@ func Allocated(f func()) int {
 	return int(after.TotalAlloc - before.TotalAlloc)
 }
 
-// WantLittleMemory fails if decode allocates more than a small multiple of its input, garbage included.
-func WantLittleMemory(t testing.TB, what string, inputBytes int, decode func()) {
+// CheckAllocationBound fails if decode allocates more than a small multiple of its input, garbage included.
+func CheckAllocationBound(t testing.TB, what string, inputBytes int, decode func()) {
 	t.Helper()
 	multiple, fixed := 16, 4<<20
 	if raced.On {

@@ -20,6 +20,6 @@ func SetParallel(tests int) {
 // physical memory.
 var ballast [][]byte
 
-// CollectRarely lets 64 MiB more garbage build up before each collection. Tests that keep little and allocate much
+// ReduceGCFrequency lets 64 MiB more garbage build up before each collection. Tests that keep little and allocate much
 // otherwise spend a quarter of their time in the collector. Call it from TestMain or init.
-func CollectRarely() { ballast = append(ballast, make([]byte, 64<<20)) }
+func ReduceGCFrequency() { ballast = append(ballast, make([]byte, 64<<20)) }

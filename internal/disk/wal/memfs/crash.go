@@ -204,9 +204,9 @@ func (d *Disk) Used() (bytes int64) {
 	return bytes
 }
 
-// Graft durably replaces a directory with a copy of the same directory on another disk. If the other disk lacks the
+// CopyDirFrom durably replaces a directory with a copy of the same directory on another disk. If the other disk lacks the
 // directory, Graft removes it.
-func (d *Disk) Graft(name string, from *Disk) error {
+func (d *Disk) CopyDirFrom(name string, from *Disk) error {
 	copied, missing := from.Clone().walk(name)
 	d.mu.Lock()
 	defer d.mu.Unlock()

@@ -34,15 +34,15 @@ const StateLimit = 1 << 30
 type Node struct {
 	*edge.Parts
 	Reader *store.Reader
-	// Now holds the status that Parts.Status returns. Tests may replace it.
-	Now atomic.Pointer[edge.Status]
+	// CurrentStatus holds the status that Parts.Status returns. Tests may replace it.
+	CurrentStatus atomic.Pointer[edge.Status]
 }
 
 // New returns a node with an empty store. The node stops when the test ends.
 func New(t testing.TB) *Node {
 	writes, reader := storetest.New(t)
 	n := &Node{Reader: reader}
-	n.Now.Store(&edge.Status{
+	n.CurrentStatus.Store(&edge.Status{
 		Cluster:   paxos.ClusterID{1},
 		Leader:    "127.0.0.1:3001",
 		Ballot:    1,
@@ -59,7 +59,7 @@ func New(t testing.TB) *Node {
 				return openState(ctx, reader, by)
 			},
 		}),
-		Status:  n.Now.Load,
+		Status:  n.CurrentStatus.Load,
 		Refuse:  func(*http.Request) error { return nil },
 		Metrics: metrics.NewUnlabelled().Handler(),
 		Limits:  func(context.Context) (api.Limits, error) { return api.Limits{StateBytes: StateLimit}, nil },
@@ -82,7 +82,7 @@ func openState(ctx context.Context, reader *store.Reader, by store.Caller) (io.R
 	if err != nil {
 		return nil, err
 	}
-	unrestricted, fail := view.Whole()
+	unrestricted, fail := view.Unrestricted()
 	if fail != nil {
 		return nil, store.FailureError(fail)
 	}

@@ -71,9 +71,9 @@ func (k *Keys) replyKey(c *gin.Context, key string, asJSON bool) error {
 	ctx, ticket := c.Request.Context(), httpio.TicketOf(c)
 	// Fit repeats the read if its answer had to wait for memory.
 	return ticket.Fit(ctx, func() error {
-		a := keyAnswer{key: key, preconditions: request.Has, asJSON: asJSON}
+		a := keyAnswer{key: key, preconditions: request.Preconditions, asJSON: asJSON}
 		// With a precondition, read without the value first: it may not be needed, and it may be large or lost.
-		r := kv.Range{Span: kv.Span{Key: key}, Revision: request.Revision, KeysOnly: request.Has.IsSet()}
+		r := kv.Range{Span: kv.Span{Key: key}, Revision: request.Revision, KeysOnly: request.Preconditions.IsSet()}
 		err := a.find(ctx, k.Feed.Source, read, r)
 		if err == nil && r.KeysOnly && a.status() == http.StatusOK {
 			r.KeysOnly = false
@@ -148,7 +148,7 @@ func (a *keyAnswer) response(header http.Header) httpio.Response {
 	if !a.asJSON {
 		return rawResponse(header, a.found)
 	}
-	got := api.Got{KV: kvjson.ShownKey(*a.found, false), Freshness: fresh}
+	got := api.Got{KV: kvjson.KeyToJSON(*a.found, false), Freshness: fresh}
 	body, _ := storehttp.CompactJSON(got) // a key always encodes
 	return httpio.Response{Status: http.StatusOK, ContentType: "application/json", Body: body}
 }

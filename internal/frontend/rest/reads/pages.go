@@ -54,7 +54,7 @@ func rangeJSON(request storeio.RangeQuery, page kv.RangeResult, fresh api.Freshn
 		keys.Count = paxos.Number(request.Page.Count)
 	}
 	for i, key := range page.KVs {
-		keys.Keys[i] = kvjson.ShownKey(key, request.KeysOnly)
+		keys.Keys[i] = kvjson.KeyToJSON(key, request.KeysOnly)
 	}
 	if n := len(page.KVs); page.More && n > 0 {
 		next := storeio.Page{Revision: request.Revision, Count: uint64(keys.Count), Last: page.KVs[n-1].Key}
@@ -81,7 +81,7 @@ func replyPage(c *gin.Context, h pageHandler) error {
 	ctx, ticket := c.Request.Context(), httpio.TicketOf(c)
 	err := ticket.Fit(ctx, func() error {
 		available, _ := ticket.Room()
-		limit := max(available/query.PageShare, budget.LargeBytes)
+		limit := max(available/query.PageDivisor, budget.LargeBytes)
 		page, source, err := h.read(int(min(limit, pageBytes)))
 		if err != nil {
 			return err

@@ -31,7 +31,7 @@ func (s *Server) PostQuery(c *gin.Context) error {
 	q, err := query.ReadQuery(body)
 	if err == nil { // a query is limited only in its number of operations
 		limits := kv.Limits{KeyBytes: len(body), ValueBytes: kv.MaxValue,
-			Operations: max(s.Node.Settings.MaxOperations, kv.MostParts)}
+			Operations: max(s.Node.Settings.MaxOperations, kv.MaxSplitSpans)}
 		err = limits.Check(paxos.Command{Session: 1, Sequence: 1, Body: kv.Encode(q.Txn)})
 	}
 	if err != nil {

@@ -31,14 +31,14 @@ func New(e *storeio.Endpoint, r *store.Reader) *Server {
 // Streams returns the server of the client services' streams of reads.
 func (s *Server) Streams() *streams.Server { return s.streams }
 
-// AsksStream reports whether a request asks for a stream of reads.
-func AsksStream(c *gin.Context) bool {
-	return c.FullPath() == "/kv" && c.Request.Method == http.MethodGet && httpio.AsksStream(c)
+// RequestsStream reports whether a request asks for a stream of reads.
+func RequestsStream(c *gin.Context) bool {
+	return c.FullPath() == "/kv" && c.Request.Method == http.MethodGet && httpio.RequestsStream(c)
 }
 
 // GetKV is Keys.GetKV, but also opens a stream of reads.
 func (s *Server) GetKV(c *gin.Context) error {
-	if AsksStream(c) {
+	if RequestsStream(c) {
 		return s.streams.Open(c)
 	}
 	return s.Keys.GetKV(c)

@@ -44,7 +44,7 @@ func (s *Server) GetLease(c *gin.Context) error {
 	return storeio.Reply(c, http.StatusOK, struct {
 		api.Lease
 		api.Freshness
-	}{storeio.ShownLease(lease), fresh})
+	}{storeio.LeaseJSON(lease), fresh})
 }
 
 // GetQueue answers GET /lock/NAME and /election/NAME with the holder and the waiters. Each has a place in a queue,
@@ -74,7 +74,7 @@ func (s *Server) GetQueue(q kv.Queue) httpio.Handler {
 		}
 		out := api.Queue{Name: name, Queue: []api.Place{}, Freshness: fresh}
 		for i, p := range places {
-			place := storeio.ShownPlace(store.Place{Place: p, Held: p.Ahead == 0})
+			place := storeio.PlaceJSON(store.Place{Place: p, Held: p.Ahead == 0})
 			if i == 0 {
 				out.Holder = &place
 			} else {
@@ -103,7 +103,7 @@ func (s *Server) GetOutcome(c *gin.Context) error {
 			return err
 		}
 	}
-	out, err := storeio.ShownOutcome(found)
+	out, err := storeio.OutcomeJSON(found)
 	if err != nil {
 		return err
 	}

@@ -31,8 +31,8 @@ const StreamedValueBytes = 128 << 10
 // newStreams returns the server of the streams on which client services read keys, without an HTTP request for each.
 func (s *Server) newStreams() *streams.Server {
 	return streams.New(s.Endpoint, streams.Options{Protocol: wire.ReadsProtocol, Path: "/kv", Window: streamWindow,
-		Abrupt: true,
-		Handle: func(st *streams.Stream) streams.Handler { return &readStream{server: s, stream: st} }})
+		EndsOnStop: true,
+		Handle:     func(st *streams.Stream) streams.Handler { return &readStream{server: s, stream: st} }})
 }
 
 // readStream implements streams.Handler for one stream of reads. Reads that arrive together and need the same freshness
@@ -111,9 +111,9 @@ func (s *readStream) Take(kind wire.Kind, content []byte) error {
 	var err, denied error
 	switch kind {
 	case wire.KindRead:
-		r, err = wire.ReadRead(content)
+		r, err = wire.DecodeRead(content)
 	case wire.KindReadAs:
-		if token, r, err = wire.ReadReadAs(content); err == nil {
+		if token, r, err = wire.DecodeReadAs(content); err == nil {
 			caller, denied = s.callerOf(token)
 		}
 	default:
@@ -145,7 +145,7 @@ const maxCachedTokens = 1000
 func (s *readStream) callerOf(token []byte) (store.Caller, error) {
 	login, known := s.logins[string(token)]
 	if !known || !s.stream.Now.Before(login.Until) {
-		proof := s.stream.Caller.Origin.Vouched(store.Credentials{Token: string(token)})
+		proof := s.stream.Caller.Origin.ForwardedCredentials(store.Credentials{Token: string(token)})
 		users, err := s.server.reader.Users(s.stream.Context)
 		if err == nil {
 			login, err = s.server.reader.LoginAmong(s.stream.Context, users, proof, 0)
@@ -206,7 +206,7 @@ func (s *readStream) answer(out *streams.Output, g *readGroup) {
 		}
 		a.ID = r.id
 		out.B = wire.AppendAnswer(out.B, a)
-		out.Part()
+		out.WriteIfFull()
 	}
 	s.stream.End(len(g.reads), 0)
 	g.free()

@@ -96,7 +96,7 @@ func (c streamClient) readAnswer(t testing.TB) wire.Answer {
 		if kind == 0 {
 			continue
 		}
-		a, err := wire.ReadAnswer(content)
+		a, err := wire.DecodeAnswer(content)
 		if err != nil || kind != wire.KindAnswer {
 			t.Fatalf("kind %d, %v", kind, err)
 		}
@@ -274,7 +274,7 @@ func TestStoppingLearnerEndsItsStreamsAtOnce(t *testing.T) {
 func FuzzStream(f *testing.F) {
 	l := newLearner(f)
 	f.Add(staleRead(1, "key"))
-	f.Add(wire.AppendRead(wire.AppendBeat(nil), wire.Read{ID: 9, Timeout: time.Millisecond, JSON: true}, "k"))
+	f.Add(wire.AppendRead(wire.AppendHeartbeat(nil), wire.Read{ID: 9, Timeout: time.Millisecond, JSON: true}, "k"))
 	f.Add([]byte{0, 0, 0, 1, 6})
 	f.Fuzz(func(t *testing.T, b []byte) {
 		server, client := net.Pipe()

@@ -94,7 +94,7 @@ func (s *Server) GetRole(c *gin.Context) error {
 	}
 	role := api.Role{Name: name, Permissions: []api.Permission{}}
 	for _, p := range list {
-		role.Permissions = append(role.Permissions, storeio.ShownPermission(p))
+		role.Permissions = append(role.Permissions, storeio.PermissionJSON(p))
 	}
 	return storeio.Reply(c, http.StatusOK, role)
 }

@@ -48,7 +48,7 @@ func (k *Keys) replyValues(c *gin.Context, isFreshByDefault bool) error {
 	}
 	return replyPage(c, pageHandler{
 		read: func(bytes int) (kv.RangeResult, store.Source, error) {
-			r := valueReader{querySource: k.Feed.Source, request: query.Page{Bytes: bytes, Counted: kv.ValueSpan(),
+			r := valueReader{querySource: k.Feed.Source, request: query.Page{Bytes: bytes, CountSpan: kv.ValueSpan(),
 				Range: kv.Range{Span: span, Limit: request.Limit}}}
 			var err error
 			switch ctx := c.Request.Context(); {

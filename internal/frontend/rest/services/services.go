@@ -36,7 +36,7 @@ const registerHint = `for example {"name":"web","port":8080,"lease":"00000000000
 // Post answers POST /services: it registers an instance on the caller's node until a lease ends.
 func (s *Server) Post(c *gin.Context) error {
 	var request api.Registration
-	if err := httpio.ReadJSON(c, catalog.MostBytes, &request, registerHint); err != nil {
+	if err := httpio.ReadJSON(c, catalog.MaxDefinitionBytes, &request, registerHint); err != nil {
 		return err
 	}
 	if err := httpio.RefuseHeaders(c, storeio.ConditionHeaders...); err != nil {
@@ -93,7 +93,7 @@ func (s *Server) Get(c *gin.Context) error {
 		list.Instances = append(list.Instances, instanceJSON(i))
 	}
 	slices.SortStableFunc(list.Instances, func(a, b api.Instance) int { return strings.Compare(a.Name, b.Name) })
-	if err := s.Catalog.Trouble(); err != nil {
+	if err := s.Catalog.Problem(); err != nil {
 		list.Warning = err.Error()
 	}
 	storeio.WriteSource(c.Writer.Header(), found.Source)

@@ -34,7 +34,7 @@ func NewConn(conn net.Conn, early io.Reader) *Conn {
 
 // Read implements io.Reader. It extends the deadline once per heartbeat interval, not on each call.
 func (c *Conn) Read(b []byte) (int, error) {
-	if now := time.Now(); c.readDeadline.Sub(now) < wire.SilenceLimit-wire.BeatEvery {
+	if now := time.Now(); c.readDeadline.Sub(now) < wire.SilenceLimit-wire.HeartbeatEvery {
 		c.readDeadline = now.Add(wire.SilenceLimit)
 		if err := c.SetReadDeadline(c.readDeadline); err != nil {
 			return 0, err

@@ -23,7 +23,7 @@ func TestConnKeepsASlowPeerAndDropsASilentOne(t *testing.T) {
 		frame := wire.AppendText(nil, wire.KindFault, string(make([]byte, 100)))
 		go func() {
 			for _, b := range frame {
-				<-time.After(wire.SilenceLimit - wire.BeatEvery)
+				<-time.After(wire.SilenceLimit - wire.HeartbeatEvery)
 				_, _ = far.Write([]byte{b})
 			}
 		}()
@@ -35,7 +35,7 @@ func TestConnKeepsASlowPeerAndDropsASilentOne(t *testing.T) {
 		if _, err := c.Read(make([]byte, 1)); !errors.Is(err, os.ErrDeadlineExceeded) {
 			t.Errorf("the read of a silent connection gave %v", err)
 		}
-		if took := time.Since(begun); took < wire.SilenceLimit-wire.BeatEvery || took > wire.SilenceLimit {
+		if took := time.Since(begun); took < wire.SilenceLimit-wire.HeartbeatEvery || took > wire.SilenceLimit {
 			t.Errorf("the silent connection ended after %v, want about wire.SilenceLimit", took)
 		}
 

@@ -26,9 +26,9 @@ type Options struct {
 	// Window and Bytes bound the number and the approximate size of a stream's unanswered requests. At either bound,
 	// the server stops reading the stream. Bytes may be 0, for no bound.
 	Window, Bytes int
-	Keep          bool // the content of a request stays valid after Handler.Take returns
-	// Abrupt ends streams as soon as the node stops, without their pending answers. The peer then asks another node.
-	Abrupt bool
+	KeepsContent  bool // the content of a request stays valid after Handler.Take returns
+	// EndsOnStop ends streams as soon as the node stops, without their pending answers. The peer then asks another node.
+	EndsOnStop bool
 	// Handle makes the handler of a new stream.
 	Handle func(*Stream) Handler
 }
@@ -66,7 +66,7 @@ func (s *Server) Open(c *gin.Context) error {
 	if s.endpoint.Life.Err() != nil {
 		return Stopping(s.endpoint)
 	}
-	buffers := budget.Hold{Caller: storeio.CallerOf(c).Name(), Urgent: s.Abrupt}
+	buffers := budget.Hold{Caller: storeio.CallerOf(c).Name(), Urgent: s.EndsOnStop}
 	if !s.endpoint.Budget.TryOpen(&buffers, maxKeptBuffer) {
 		return serve.ErrBusy
 	}

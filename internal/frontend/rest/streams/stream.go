@@ -33,8 +33,8 @@ type Output struct {
 	err  error
 }
 
-// Part writes the buffer if it has reached httpbase.PartBytes.
-func (o *Output) Part() {
+// WriteIfFull writes the buffer if it has reached httpbase.PartBytes.
+func (o *Output) WriteIfFull() {
 	if len(o.B) >= httpbase.PartBytes {
 		o.write()
 	}
@@ -72,7 +72,7 @@ type Stream struct {
 func newStream(s *Server, conn *Conn, caller *storeio.StreamCaller) *Stream {
 	st := &Stream{Caller: caller, server: s, conn: conn, progressReader: budget.LinkReader{In: conn},
 		ready: make(chan struct{}, 1), freed: make(chan struct{}, 1)}
-	if st.in = wire.NewFrames(&st.progressReader); s.Keep {
+	if st.in = wire.NewFrames(&st.progressReader); s.KeepsContent {
 		st.in = wire.NewKeptFrames(&st.progressReader)
 	}
 	st.Context, st.cancel = context.WithCancel(context.Background())
@@ -117,7 +117,7 @@ func (s *Stream) run() error {
 	defer s.cancel()
 	stop := context.AfterFunc(s.Context, func() { _ = s.conn.Close() })
 	defer stop()
-	if s.server.Abrupt {
+	if s.server.EndsOnStop {
 		defer context.AfterFunc(s.server.endpoint.Life, s.cancel)()
 	}
 	wrote := make(chan error, 1)
@@ -200,7 +200,7 @@ func (s *Stream) next(mustRead bool) (wire.Kind, []byte, error) {
 		s.ticket.DropBody()
 		s.progressReader.Link = nil
 		size, err := s.in.NextSize()
-		if err == nil && size <= wire.MostBytes {
+		if err == nil && size <= wire.MaxFrameBytes {
 			err = s.ticket.AwaitBody(int64(size))
 		}
 		if err != nil {
@@ -237,7 +237,7 @@ const maxKeptBuffer = 2 * httpbase.PartBytes
 
 // write writes answers and heartbeats until reading has ended and all requests are answered.
 func (s *Stream) write() error {
-	beat := time.NewTicker(wire.BeatEvery)
+	beat := time.NewTicker(wire.HeartbeatEvery)
 	defer beat.Stop()
 	stopping := s.server.endpoint.Life.Done()
 	out := &Output{conn: s.conn}
@@ -250,7 +250,7 @@ func (s *Stream) write() error {
 			out.B = wire.AppendText(out.B, wire.KindLeaving, Stopping(s.server.endpoint).Error())
 		case now := <-beat.C:
 			s.handler.Overdue(now)
-			out.B = wire.AppendBeat(out.B)
+			out.B = wire.AppendHeartbeat(out.B)
 		case <-s.ready:
 			runtime.Gosched() // let the loop deliver the other answers of its turn
 		}

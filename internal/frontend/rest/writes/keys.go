@@ -269,7 +269,7 @@ func (s *Server) Compact(c *gin.Context) error {
 	var request struct {
 		Revision *paxos.Number `json:"revision"`
 	}
-	if err := httpio.ReadJSON(c, httpbase.FewBytes, &request, hint); err != nil {
+	if err := httpio.ReadJSON(c, httpbase.SmallRequestBytes, &request, hint); err != nil {
 		return err
 	}
 	if request.Revision == nil || *request.Revision == 0 {

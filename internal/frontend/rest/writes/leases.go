@@ -80,7 +80,7 @@ func (s *Server) PostLease(c *gin.Context) error {
 		ttlJSON
 		Lease kv.LeaseID `json:"lease"`
 	}
-	if err := httpio.ReadJSON(c, httpbase.FewBytes, &request, hint); err != nil {
+	if err := httpio.ReadJSON(c, httpbase.SmallRequestBytes, &request, hint); err != nil {
 		return err
 	}
 	ttl, err := request.read()
@@ -120,7 +120,7 @@ func (s *Server) submitLease(c *gin.Context, command any, hint string) error {
 	if err != nil {
 		return err
 	}
-	return storeio.Reply(c, http.StatusOK, api.Leased{Lease: storeio.ShownLease(result.Lease),
+	return storeio.Reply(c, http.StatusOK, api.Leased{Lease: storeio.LeaseJSON(result.Lease),
 		Revision: paxos.Number(result.Revision),
 		Command:  s.commandInfo(result.Command)})
 }
@@ -158,7 +158,7 @@ func (s *Server) PostQueue(q kv.Queue) httpio.Handler {
 }
 
 func (s *Server) replyPlaced(c *gin.Context, status int, result store.PlaceResult) error {
-	return storeio.Reply(c, status, api.Placed{Place: storeio.ShownPlace(result.Place),
+	return storeio.Reply(c, status, api.Placed{Place: storeio.PlaceJSON(result.Place),
 		Revision: paxos.Number(result.Revision), Command: s.commandInfo(result.Command)})
 }
 

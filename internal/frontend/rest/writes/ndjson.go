@@ -107,9 +107,9 @@ func (s *Server) postLines(c *gin.Context, timeout time.Duration) error {
 		forgetLogin:  s.forgetOnce(storeio.CallerOf(c)),
 		addValueHint: c.FullPath() == "/kv",
 		in: jsonlines.Reader{In: bufio.NewReaderSize(body, 16<<10),
-			Most: int(s.JSONBytes()),
-			Noun: "command", Sized: c.Request.ContentLength >= 0},
-		answered: make(chan struct{}, 1), queue: make(chan pendingLine, store.MostOfOne), writerCtx: writerCtx}
+			MaxBytes: int(s.JSONBytes()),
+			Noun:     "command", Sized: c.Request.ContentLength >= 0},
+		answered: make(chan struct{}, 1), queue: make(chan pendingLine, store.MaxChargePerRequest), writerCtx: writerCtx}
 	// A stopping node reads no more lines, and answers those that it has read.
 	defer context.AfterFunc(s.Life, r.stopReading)()
 	c.Header("Content-Type", ndjson)
@@ -153,8 +153,8 @@ func (r *ndjsonRequest) read() {
 	}
 }
 
-// isFull reports whether the unanswered lines have reached store.MostOfOne, the limit for one request.
-func (r *ndjsonRequest) isFull() bool { return r.pendingCost.Load() >= store.MostOfOne }
+// isFull reports whether the unanswered lines have reached store.MaxChargePerRequest, the limit for one request.
+func (r *ndjsonRequest) isFull() bool { return r.pendingCost.Load() >= store.MaxChargePerRequest }
 
 // awaitCapacity waits until another line may be submitted, and sets the deadline for reading it. It returns false if
 // the answers can no longer be written.
@@ -292,7 +292,7 @@ func (r *ndjsonRequest) write(w gin.ResponseWriter) bool {
 			case <-pending.done:
 			case <-timer.C:
 				// The loop is stuck, and may still write to the command.
-				pending.pendingCommand = &pendingCommand{Pending: r.server.store.Late(pending.Key), line: pending.line,
+				pending.pendingCommand = &pendingCommand{Pending: r.server.store.TimedOut(pending.Key), line: pending.line,
 					lineKey: pending.lineKey}
 			case <-r.writerCtx.Done():
 				return false

@@ -34,8 +34,8 @@ func TestNDJSONEndsWhenAnAnswerCannotBeWritten(t *testing.T) {
 // A request stops reading when its unanswered lines reach a limit. Large lines count more, so fewer of them are taken.
 func TestNDJSONBoundsTheBytesInFlight(t *testing.T) {
 	s := newServer(t)
-	for size, want := range map[int]int{1: store.MostOfOne, 100 << 10: 11, 1 << 20: 1} {
-		r := &ndjsonRequest{server: s, timeout: time.Second, queue: make(chan pendingLine, store.MostOfOne),
+	for size, want := range map[int]int{1: store.MaxChargePerRequest, 100 << 10: 11, 1 << 20: 1} {
+		r := &ndjsonRequest{server: s, timeout: time.Second, queue: make(chan pendingLine, store.MaxChargePerRequest),
 			writerCtx: t.Context()}
 		taken := 0
 		for ; !r.isFull(); taken++ { // nobody writes the answers

@@ -20,7 +20,7 @@ import (
 // command is chosen and applied. With ?wait=none it answers at once, with the path of the outcome. The route also
 // accepts many commands, and opens command streams.
 func (s *Server) PostSend(c *gin.Context) error {
-	if httpio.AsksStream(c) {
+	if httpio.RequestsStream(c) {
 		return s.streams.Open(c)
 	}
 	call, err := s.ParseCall(c)
@@ -40,7 +40,7 @@ func (s *Server) PostSend(c *gin.Context) error {
 		return s.postLines(c, call.Timeout)
 	}
 	// In JSON, one byte of a value may take six: \u0000.
-	b, err := httpio.ReadBody(c, 6*int64(s.Settings.MaxValueBytes)+httpbase.FewBytes)
+	b, err := httpio.ReadBody(c, 6*int64(s.Settings.MaxValueBytes)+httpbase.SmallRequestBytes)
 	if err != nil {
 		return err
 	}
@@ -132,7 +132,7 @@ func (s *Server) burn(c *gin.Context, command []byte) error {
 	if err != nil {
 		return err
 	}
-	out, err := storeio.ShownOutcome(store.OutcomeOf(found))
+	out, err := storeio.OutcomeJSON(store.OutcomeOf(found))
 	if err != nil {
 		return err
 	}

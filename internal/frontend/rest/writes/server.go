@@ -35,14 +35,14 @@ func (s *Server) Store() *store.Store { return s.store }
 func (s *Server) Streams() *streams.Server { return s.streams }
 
 func (s *Server) commandInfo(c serve.Command) api.Command {
-	return storeio.ShownCommand(c, s.Settings.ID)
+	return storeio.CommandJSON(c, s.Settings.ID)
 }
 
 func (s *Server) writeJSON(w *store.Write, result store.WriteResult) api.Written {
 	out := api.Written{Revision: paxos.Number(result.Revision), Succeeded: true, Prev: prevJSON(result.Prev),
 		Command: s.commandInfo(result.Command)}
 	if result.Key != nil {
-		key := kvjson.ShownKey(*result.Key, w.Increment == nil)
+		key := kvjson.KeyToJSON(*result.Key, w.Increment == nil)
 		out.Key = &key
 	}
 	if w.Append != nil {
@@ -55,7 +55,7 @@ func prevJSON(keys []kv.KeyValue) []api.KV {
 	if keys == nil {
 		return nil
 	}
-	return kvjson.ShownKeys(keys, false)
+	return kvjson.KeysToJSON(keys, false)
 }
 
 // deleteAnswer is the answer to a delete. Unlike api.Written, it includes a count of 0.

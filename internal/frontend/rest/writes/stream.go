@@ -26,7 +26,7 @@ const (
 // /txn without an HTTP request for each.
 func (s *Server) newStreams() *streams.Server {
 	return streams.New(s.Endpoint, streams.Options{Protocol: wire.Protocol, Path: "/send", Window: streamWindow,
-		Bytes: streamBytes, Keep: true,
+		Bytes: streamBytes, KeepsContent: true,
 		Handle: func(st *streams.Stream) streams.Handler {
 			results := s.store.NewResults(st.Caller.Origin)
 			context.AfterFunc(st.Context, results.Close)
@@ -71,7 +71,7 @@ func (s *commandStream) Take(kind wire.Kind, content []byte) error {
 	if kind != wire.KindWrite {
 		return fmt.Errorf("%w: kind %d is not for a client service", wire.ErrFrame, kind)
 	}
-	w, err := wire.ReadWrite(content)
+	w, err := wire.DecodeWrite(content)
 	if err != nil {
 		return err
 	}
@@ -163,7 +163,7 @@ func (s *commandStream) Answer(out *streams.Output) {
 	now, bytes := time.Now(), 0
 	for _, c := range settled {
 		c.appendAnswer(out, now)
-		out.Part()
+		out.WriteIfFull()
 		s.results.Drop(&c.settled)
 		bytes += c.bytes
 	}

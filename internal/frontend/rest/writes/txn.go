@@ -45,7 +45,7 @@ func (s *Server) PostTxn(c *gin.Context) error {
 	}
 	return storeio.Reply(c, http.StatusOK, api.Written{Revision: paxos.Number(result.Revision),
 		Succeeded: result.Succeeded,
-		Responses: kvjson.ShownAnswers(result.Responses, kvjson.Branch(txn, result.Succeeded)),
+		Responses: kvjson.ResponsesToJSON(result.Responses, kvjson.Branch(txn, result.Succeeded)),
 		Command:   s.commandInfo(result.Command)})
 }
 

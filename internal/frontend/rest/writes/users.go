@@ -45,7 +45,7 @@ func passwordHash(c *gin.Context) (string, error) {
 		Password   string `json:"password"`
 		NoPassword bool   `json:"no_password"`
 	}
-	if err := httpio.ReadJSON(c, httpbase.FewBytes, &request, passwordHint); err != nil {
+	if err := httpio.ReadJSON(c, httpbase.SmallRequestBytes, &request, passwordHint); err != nil {
 		return "", err
 	}
 	switch {
@@ -148,7 +148,7 @@ func (s *Server) GrantPermission(c *gin.Context) error {
 	}
 	var request api.Permission
 	// A permission has two keys, and in JSON one byte may take six.
-	limit := httpbase.FewBytes + int64(12*s.Node.Settings.MaxKeyBytes)
+	limit := httpbase.SmallRequestBytes + int64(12*s.Node.Settings.MaxKeyBytes)
 	if err := httpio.ReadJSON(c, limit, &request, permissionHint); err != nil {
 		return err
 	}

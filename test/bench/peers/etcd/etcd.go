@@ -34,7 +34,7 @@ type cluster struct {
 // New returns a cluster that runs program. It is not started yet.
 func New(name, program string) system.System {
 	c := &cluster{}
-	c.System, c.Program, c.Leads = name, program, c.findLeader
+	c.System, c.Program, c.FindLeader = name, program, c.findLeader
 	return c
 }
 

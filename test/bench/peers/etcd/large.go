@@ -34,9 +34,9 @@ type Large struct {
 	client   *clientv3.Client
 	size     int           // bytes of a value
 	replaced []atomic.Bool // for each key, whether Replace has written it
-	// Repeats, if not nil, reports whether a write that failed with this error is retried. Fill ignores it and retries
+	// ShouldRetry, if not nil, reports whether a write that failed with this error is retried. Fill ignores it and retries
 	// every error.
-	Repeats func(error) bool
+	ShouldRetry func(error) bool
 	// Retries counts the writes that failed and were sent again.
 	Retries atomic.Int64
 	// Slowest is the longest time that a transaction of Fill took, with its retries.
@@ -95,7 +95,7 @@ func retryIfStalled[T any](ctx context.Context, l *Large, write func() (T, error
 	const pause = 500 * time.Millisecond
 	for begun := time.Now(); ; l.Retries.Add(1) {
 		done, err := write()
-		if l.Repeats == nil || !l.Repeats(err) || time.Since(begun) > time.Minute || load.Wait(ctx, pause) != nil {
+		if l.ShouldRetry == nil || !l.ShouldRetry(err) || time.Since(begun) > time.Minute || load.Wait(ctx, pause) != nil {
 			return done, err
 		}
 	}
@@ -257,9 +257,9 @@ func (l *Large) BackUp(ctx context.Context) error {
 	return errors.Join(err, got.Snapshot.Close())
 }
 
-// ThinOut deletes three quarters of the namespaces, one after another, and compacts the history. Keys that were written
+// DeleteMostKeys deletes three quarters of the namespaces, one after another, and compacts the history. Keys that were written
 // together are in different namespaces, so every file of values then holds mostly garbage.
-func (l *Large) ThinOut(ctx context.Context) error {
+func (l *Large) DeleteMostKeys(ctx context.Context) error {
 	var revision int64
 	for namespace := range 750 {
 		done, err := retryIfStalled(ctx, l, func() (*clientv3.DeleteResponse, error) {

@@ -78,7 +78,7 @@ type paxosMachines struct {
 // them.
 func OurMachines(program string, args []string, delay time.Duration) system.System {
 	m := &paxosMachines{args: args, delay: delay}
-	m.System, m.Program, m.Leads = "paxos", program, m.findLeader
+	m.System, m.Program, m.FindLeader = "paxos", program, m.findLeader
 	m.Env = tuning.Environment(os.Environ(), args) // else a node re-executes itself, and may outlive the bench
 	m.Env = append(m.Env, "PAXOS_INSECURE=true")   // an older program (-node) may lack the flag
 	return m

@@ -38,7 +38,7 @@ func killAndRestart(ctx context.Context, c *members.Cluster) error {
 	if err := c.Restart(); err != nil {
 		return err
 	}
-	c.Ready = startTimeout
+	c.ReadyTimeout = startTimeout
 	return c.WaitFor(ctx, "the first write", func(ctx context.Context) error {
 		ctx, cancel := context.WithTimeout(ctx, putTimeout)
 		defer cancel()
@@ -87,7 +87,7 @@ func startMachine(ctx context.Context, c *members.Cluster, machine int, read fun
 	if err := c.StartAgain(machine); err != nil {
 		return err
 	}
-	c.Ready = catchUpTimeout
+	c.ReadyTimeout = catchUpTimeout
 	return c.WaitFor(ctx, "a machine to catch up", read)
 }
 

@@ -16,10 +16,10 @@ type Cluster struct {
 	Group
 	System  string // its name
 	Program string // the path of the server
-	// Leads asks the members which of them is the leader.
-	Leads  func(context.Context) (int, error)
-	Leader int      // the number of the member that led when Start returned
-	Env    []string // the members' environment; nil inherits this process's
+	// FindLeader asks the members which of them is the leader.
+	FindLeader func(context.Context) (int, error)
+	Leader     int      // the number of the member that led when Start returned
+	Env        []string // the members' environment; nil inherits this process's
 	// Network has a simulated machine for each member, or is nil on loopback. Stop closes it.
 	Network *Network
 }
@@ -32,15 +32,15 @@ func (c *Cluster) Member(number int) string { return c.System + strconv.Itoa(num
 
 // LoseLeader implements system.System.
 func (c *Cluster) LoseLeader(ctx context.Context, silently bool) (int, error) {
-	leader, err := c.Leads(ctx)
+	leader, err := c.FindLeader(ctx)
 	if err != nil {
 		return 0, err
 	}
-	return c.Lose(c.Member(leader), silently)
+	return c.KillOrPause(c.Member(leader), silently)
 }
 
 // LeaderMachine implements system.Networked.
-func (c *Cluster) LeaderMachine(ctx context.Context) (int, error) { return c.Leads(ctx) }
+func (c *Cluster) LeaderMachine(ctx context.Context) (int, error) { return c.FindLeader(ctx) }
 
 // Delay implements system.Networked. The cluster must have a Network.
 func (c *Cluster) Delay(q float64) time.Duration { return c.Network.Delay(q) }
@@ -55,7 +55,7 @@ func (c *Cluster) LimitReceiving(machine, bits int) error {
 
 // KillMachine implements system.Networked.
 func (c *Cluster) KillMachine(machine int) error {
-	_, err := c.Lose(c.Member(machine), false)
+	_, err := c.KillOrPause(c.Member(machine), false)
 	return err
 }
 

@@ -20,10 +20,10 @@ import (
 )
 
 const (
-	// Ready bounds how long a cluster may take until it has answered a write.
-	Ready = 30 * time.Second
-	// Grace is how long a member may take to end after SIGTERM.
-	Grace = 10 * time.Second
+	// DefaultReadyTimeout bounds how long a cluster may take until it has answered a write.
+	DefaultReadyTimeout = 30 * time.Second
+	// DefaultStopGrace is how long a member may take to end after SIGTERM.
+	DefaultStopGrace = 10 * time.Second
 	// logTailBytes is how much of a member's log an error quotes.
 	logTailBytes = 1 << 10
 )
@@ -38,8 +38,8 @@ type Program struct {
 
 // Group runs the members of one cluster, each as a process.
 type Group struct {
-	// Ready and Grace are used instead of the constants if they are not 0.
-	Ready, Grace time.Duration
+	// ReadyTimeout and Grace are used instead of the constants if they are not 0.
+	ReadyTimeout, StopGrace time.Duration
 
 	mu      sync.Mutex
 	running []*member
@@ -108,9 +108,9 @@ func (g *Group) Processes() []int {
 	return ids
 }
 
-// Lose kills the named member and waits for its exit. If silently is set, it instead pauses the member until Stop. It
+// KillOrPause kills the named member and waits for its exit. If silently is set, it instead pauses the member until Stop. It
 // returns the process id.
-func (g *Group) Lose(name string, silently bool) (int, error) {
+func (g *Group) KillOrPause(name string, silently bool) (int, error) {
 	g.mu.Lock()
 	i := slices.IndexFunc(g.running, func(m *member) bool { return m.Name == name })
 	if i < 0 || g.running[i].hasExited() {
@@ -176,7 +176,7 @@ func (g *Group) Stop() error {
 			}
 		}
 	}
-	graceTimer := time.NewTimer(cmp.Or(g.Grace, Grace))
+	graceTimer := time.NewTimer(cmp.Or(g.StopGrace, DefaultStopGrace))
 	defer graceTimer.Stop()
 	for _, m := range g.running {
 		select {
@@ -197,7 +197,7 @@ func (g *Group) Stop() error {
 // WaitFor calls try until it succeeds, a member has exited, or Ready has passed. The error quotes the ends of the
 // members' logs.
 func (g *Group) WaitFor(ctx context.Context, what string, try func(context.Context) error) error {
-	ctx, cancel := context.WithTimeout(ctx, cmp.Or(g.Ready, Ready))
+	ctx, cancel := context.WithTimeout(ctx, cmp.Or(g.ReadyTimeout, DefaultReadyTimeout))
 	defer cancel()
 	ticker := time.NewTicker(20 * time.Millisecond)
 	defer ticker.Stop()

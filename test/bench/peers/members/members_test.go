@@ -60,7 +60,7 @@ func TestOneMemberIsKilledAndTheOthersAreStopped(t *testing.T) {
 	if len(all) != 3 {
 		t.Fatalf("%d processes, want 3", len(all))
 	}
-	killed, err := g.Lose("b", false)
+	killed, err := g.KillOrPause("b", false)
 	testutil.Must(t, err)
 	if killed != all[1] {
 		t.Errorf("%d was killed, not %d", killed, all[1])
@@ -70,7 +70,7 @@ func TestOneMemberIsKilledAndTheOthersAreStopped(t *testing.T) {
 		t.Errorf("of the processes %v, %v are left; want the first and the last", all, left)
 	}
 	for _, name := range []string{"b", "z"} {
-		if _, err := g.Lose(name, false); err == nil {
+		if _, err := g.KillOrPause(name, false); err == nil {
 			t.Errorf("killing %s succeeded, although it does not run", name)
 		}
 	}
@@ -81,7 +81,7 @@ func TestOneMemberIsKilledAndTheOthersAreStopped(t *testing.T) {
 func TestLoseSilentlyPausesTheMember(t *testing.T) {
 	var g Group
 	startScripts(t, &g, sleepScript, sleepScript)
-	pid, err := g.Lose("a", true)
+	pid, err := g.KillOrPause("a", true)
 	testutil.Must(t, err)
 	for i := 0; !isStopped(t, pid); i++ {
 		if i > 500 {
@@ -94,7 +94,7 @@ func TestLoseSilentlyPausesTheMember(t *testing.T) {
 	}
 	begin := time.Now()
 	testutil.Must(t, g.Stop())
-	if took := time.Since(begin); took > Grace/2 {
+	if took := time.Since(begin); took > DefaultStopGrace/2 {
 		t.Errorf("a paused member did not get the signal to exit: %v", took)
 	}
 	wantExited(t, pid)
@@ -107,13 +107,13 @@ func isStopped(t *testing.T, pid int) bool {
 }
 
 func TestMemberThatDoesNotExitIsKilled(t *testing.T) {
-	g := Group{Grace: 100 * time.Millisecond}
+	g := Group{StopGrace: 100 * time.Millisecond}
 	startScripts(t, &g, `trap "" TERM; echo ready; while :; do sleep 0.05; done`,
 		`trap "" TERM; echo ready; while :; do sleep 0.05; done`)
 	all := g.Processes()
 	begin := time.Now()
 	testutil.Must(t, g.Stop())
-	if took := time.Since(begin); took < g.Grace || took > 5*time.Second {
+	if took := time.Since(begin); took < g.StopGrace || took > 5*time.Second {
 		t.Errorf("Stop took %v, want a little more than the grace period", took)
 	}
 	wantExited(t, all...)
@@ -121,7 +121,7 @@ func TestMemberThatDoesNotExitIsKilled(t *testing.T) {
 
 func TestWaitForTimesOutAndQuotesTheLogs(t *testing.T) {
 	never := func(context.Context) error { return errors.New("it is not there") }
-	g := Group{Ready: 200 * time.Millisecond}
+	g := Group{ReadyTimeout: 200 * time.Millisecond}
 	startScripts(t, &g, `echo ready; yes no | head -n 10000; echo my last words; exec sleep 100`, sleepScript)
 	err := g.WaitFor(t.Context(), "the condition", never)
 	for _, part := range []string{"the condition", "it is not there", "my last words", "a.log", "b.log"} {
@@ -144,7 +144,7 @@ func TestWaitForFailsWhenAMemberExits(t *testing.T) {
 	if err == nil || !strings.Contains(err.Error(), "I had no port") || !strings.Contains(err.Error(), "b has ended") {
 		t.Errorf("the error is %v", err)
 	}
-	if took := time.Since(begin); took > Ready/2 {
+	if took := time.Since(begin); took > DefaultReadyTimeout/2 {
 		t.Errorf("WaitFor took %v to notice the exit", took)
 	}
 }
