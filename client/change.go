@@ -21,7 +21,7 @@ import (
 
 // A write reaches a client service in one of two forms. As an HTTP request, it is translated into a transaction by the
 // service. Over a stream, a long-lived connection that carries many binary commands, the Client must build that
-// transaction itself. This file builds both forms, and makes their answers look the same. The functions named Shown
+// transaction itself. This file builds both forms, and makes their answers look the same. The functions of kvjson
 // convert the state machine's types to the JSON types of the REST API.
 
 // command is a write that can be sent over a stream as well as by HTTP.

@@ -16,8 +16,8 @@ import (
 )
 
 // A stream is an HTTP connection that was upgraded to carry many commands as binary frames. The service sends a
-// heartbeat frame every wire.HeartbeatEvery. An answer's field Client shows the way that it took: "client1" over a stream,
-// and "by request" over HTTP.
+// heartbeat frame every wire.HeartbeatEvery. An answer's field Client shows the way that it took: "client1" over a
+// stream, and "by request" over HTTP.
 
 // pipeTransport is a transport to one fake service. It passes each Upgrade to serve as a pipe, and answers
 // other requests itself.

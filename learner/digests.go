@@ -29,7 +29,8 @@ func (l *Learner) compareDigests(slot paxos.Slot, timedOut bool) {
 	if !l.isListed() {
 		return
 	}
-	participants := snapshots.Participants{Learners: len(l.known.Configuration.ListedLearners()), Counts: l.digestCounts}
+	participants := snapshots.Participants{Learners: len(l.known.Configuration.ListedLearners()),
+		Counts: l.digestCounts}
 	switch d := l.digests.Compare(slot, participants, l.tick); {
 	case d == nil:
 	case d.MajoritySize > 0:

@@ -25,7 +25,7 @@ type earlyEntry struct {
 	by    *process
 }
 
-// Applied tells the judge that a learner's state machine has applied an entry. Call it before you pass Said the
+// Applied tells the judge that a learner's state machine has applied an entry. Call it before you pass Sent the
 // messages of that turn. Every process must apply each slot once, in order, and with the chosen value (applied-chosen).
 func (j *Judge) Applied(node paxos.NodeID, process uint64, e paxos.Entry, outcomes []paxos.Outcome) {
 	j.counts.Applied++

@@ -158,7 +158,7 @@ func (j *Judge) Sent(node paxos.NodeID, process uint64, sent []paxos.Envelope) {
 	}
 }
 
-// Turned tells the judge of a whole turn: it calls Wrote if there are records, and then Said.
+// Turned tells the judge of a whole turn: it calls Wrote if there are records, and then Sent.
 func (j *Judge) Turned(node paxos.NodeID, process uint64, records []paxos.Record, sent []paxos.Envelope) {
 	if len(records) > 0 {
 		j.Wrote(node, process, records)

@@ -16,9 +16,11 @@ func TestOnlookerReportsDecreasingPromisesAndSlots(t *testing.T) {
 		change   func(*AcceptorStatus)
 		checkers []string
 	}{
-		"nothing":                    {func(*AcceptorStatus) {}, nil},
-		"all rise":                   {func(s *AcceptorStatus) { s.Promise, s.Floor, s.Highest = ballotOf(6, 1), 11, 21 }, nil},
-		"a lower promise":            {func(s *AcceptorStatus) { s.Promise = ballotOf(4, 1) }, []string{PromiseRegress}},
+		"nothing": {func(*AcceptorStatus) {}, nil},
+		"all rise": {func(s *AcceptorStatus) { s.Promise, s.Floor, s.Highest = ballotOf(6, 1), 11, 21 },
+			nil},
+		"a lower promise": {func(s *AcceptorStatus) { s.Promise = ballotOf(4, 1) },
+			[]string{PromiseRegress}},
 		"a lower proposer":           {func(s *AcceptorStatus) { s.Promise.Proposer = "a" }, []string{PromiseRegress}},
 		"a lower floor":              {func(s *AcceptorStatus) { s.Floor = 9 }, []string{BelowFloor}},
 		"a lower highest slot":       {func(s *AcceptorStatus) { s.Highest = 19 }, []string{Highest}},
@@ -51,9 +53,13 @@ func TestOnlookerChecksTheOrderOfEvents(t *testing.T) {
 		events   []LoggedEvent
 		checkers []string
 	}{
-		"promises and votes that rise": {[]LoggedEvent{{1, "promise", "9.proposer1", 1}, {2, "accepted", "9.proposer1", 1}, {3, "promise", "10.proposer1", 1}, {4, "promise", "10.proposer2", 1}}, nil},
-		"a vote below a promise":       {[]LoggedEvent{{1, "promise", "10.proposer1", 1}, {2, "accepted", "9.proposer3", 1}}, []string{PromiseRegress}},
-		"a promise below a promise":    {[]LoggedEvent{{1, "promise", "9.proposer2", 1}, {2, "promise", "9.proposer1", 1}}, []string{PromiseRegress}},
+		"promises and votes that rise": {[]LoggedEvent{{1, "promise", "9.proposer1", 1},
+			{2, "accepted", "9.proposer1", 1}, {3, "promise", "10.proposer1", 1},
+			{4, "promise", "10.proposer2", 1}}, nil},
+		"a vote below a promise": {[]LoggedEvent{{1, "promise", "10.proposer1", 1}, {2, "accepted", "9.proposer3", 1}},
+			[]string{PromiseRegress}},
+		"a promise below a promise": {[]LoggedEvent{{1, "promise", "9.proposer2", 1}, {2, "promise", "9.proposer1", 1}},
+			[]string{PromiseRegress}},
 		"a repeated event": {[]LoggedEvent{{1, "promise", "9.proposer1", 1},
 			{2, "promise", "10.proposer1", 1}, {1, "promise", "9.proposer1", 1}}, nil},
 		"a refusal of a lower ballot": {[]LoggedEvent{{1, "promise", "9.proposer1", 1}, {2, "nack", "2.proposer1", 0}},

@@ -51,10 +51,11 @@ func readLines(t *testing.T, path string) []string {
 }
 
 // waitFor waits until holds returns true. Its limit is long, because a request to an unreachable bucket is retried for
-// backups.Patience before it fails.
+// backups.RetryPeriod before it fails.
 func (s *loggedProcess) waitFor(t *testing.T, what string, condition func() bool) {
 	t.Helper()
-	for end := time.Now().Add(backups.RetryPeriod + testutil.Patience); !condition(); time.Sleep(10 * time.Millisecond) {
+	end := time.Now().Add(backups.RetryPeriod + testutil.Patience)
+	for ; !condition(); time.Sleep(10 * time.Millisecond) {
 		if time.Now().After(end) {
 			t.Fatalf("timed out waiting for %s; standard error:\n%s", what, strings.Join(readLines(t, s.err), "\n"))
 		}

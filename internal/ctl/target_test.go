@@ -75,8 +75,8 @@ func startForeignServer(t *testing.T) *foreignServer {
 	c, err := local.New(options)
 	testutil.Must(t, err)
 	disk := c.DataDir("m1-acceptor")
-	testutil.Must(t, os.MkdirAll(disk, 0o700), wal.WriteIdentity(wal.OS(), disk, wal.StoredIdentity{Identity: paxos.Identity{
-		Standing: paxos.Forming, Cluster: id, Node: "m1-acceptor", Store: 1}}))
+	testutil.Must(t, os.MkdirAll(disk, 0o700), wal.WriteIdentity(wal.OS(), disk, wal.StoredIdentity{
+		Identity: paxos.Identity{Standing: paxos.Forming, Cluster: id, Node: "m1-acceptor", Store: 1}}))
 	for name, text := range map[string]string{
 		"paxos-data/local.json": fmt.Sprintf(`{"port_offset":%d,"machines":1}`, options.PortOffset),
 		"keys.jsonl":            `{"key":"k","value":"v"}`,

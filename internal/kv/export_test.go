@@ -65,8 +65,8 @@ func (m *Machine) ResetFreshBytes() {
 	m.log.SetHeader(&h, &codec.Reader{})
 }
 
-// ForceHashCollisions limits idempotency keys to n different hashes, a power of two, until the test ends. The test must not be
-// parallel.
+// ForceHashCollisions limits idempotency keys to n different hashes, a power of two, until the test ends. The test must
+// not be parallel.
 func ForceHashCollisions(t interface{ Cleanup(func()) }, n uint32) {
 	own := rsm.HashMask
 	t.Cleanup(func() { rsm.HashMask = own })

@@ -13,7 +13,8 @@ import (
 func sampleBodies() [][]byte {
 	list := [][]byte{kv.Append("x"), kv.Burn(paxos.CommandName{Session: 1, Sequence: 2}), kv.BurnKey("k")}
 	for _, c := range []any{kv.Open{}, kv.Touch{}, kv.ExpireSession{Session: 3, Used: 400}, kv.Grant{ID: 5, TTL: 6000}, kv.KeepAlive{ID: 7}, kv.Revoke{ID: 8},
-		kv.Expire{ID: 9, Renewal: 10, Due: 1100}, kv.Compact{Revision: 12, Automatic: true}, kv.Acquire{Queue: kv.Elections, Name: "n", Lease: 13, TTL: 1400, Value: "v"},
+		kv.Expire{ID: 9, Renewal: 10, Due: 1100}, kv.Compact{Revision: 12, Automatic: true},
+		kv.Acquire{Queue: kv.Elections, Name: "n", Lease: 13, TTL: 1400, Value: "v"},
 		kv.Bundle{{Key: "call-1", Body: kv.EncodePut("a", []byte("1"))}, {Key: "k", Body: kv.EncodePut("b", nil)}, {Key: "call-1", Body: kv.EncodePut("a", []byte("2"))}},
 		kv.Release{Queue: kv.Locks, Name: "n", Token: 15}, kv.Proclaim{Queue: kv.Elections, Name: "n", Token: 16, Value: "w"}} {
 		list = append(list, kv.Encode(c))

@@ -196,9 +196,9 @@ type Expire struct {
 	Due     paxos.LogTime
 }
 
-// Compact discards the history below a revision. Reads and watches of older revisions then fail. Learners set Kept when
-// they compact on their own, to bound their memory. A revision that is already compacted is then ignored, and is not a
-// failure.
+// Compact discards the history below a revision. Reads and watches of older revisions then fail. Learners set Automatic
+// when they compact on their own, to bound their memory. A revision that is already compacted is then ignored, and is
+// not a failure.
 type Compact struct {
 	Revision  Revision
 	Automatic bool

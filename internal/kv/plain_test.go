@@ -12,7 +12,7 @@ import (
 )
 
 // A plain command is a transaction that only puts keys, and may read a single one back. The machine applies it on a
-// fast path. kv.Plain parses such a command. All other transactions take the general path.
+// fast path. kv.ParsePlain parses such a command. All other transactions take the general path.
 
 // nearlyPlain returns a random plain command, or a transaction that differs from one in a single detail.
 func (g *generator) nearlyPlain() (t kv.Txn, plain bool) {
@@ -123,15 +123,15 @@ func TestPlainRefusesTruncatedOrOversizedBody(t *testing.T) {
 	body := put("key", "value")
 	for n := range body {
 		if _, _, ok := kv.ParsePlain(body[:n]); ok {
-			t.Errorf("Plain accepts the first %d bytes of a body", n)
+			t.Errorf("ParsePlain accepts the first %d bytes of a body", n)
 		}
 	}
 	if _, _, ok := kv.ParsePlain(append(body, 0)); ok {
-		t.Error("Plain accepts a trailing byte")
+		t.Error("ParsePlain accepts a trailing byte")
 	}
 	for _, body := range [][]byte{put(strings.Repeat("k", 1<<20), "v"), put("k", strings.Repeat("v", kv.MaxValue+1))} {
 		if _, _, ok := kv.ParsePlain(body); ok {
-			t.Error("Plain accepts an oversized key or value")
+			t.Error("ParsePlain accepts an oversized key or value")
 		}
 	}
 }

@@ -111,7 +111,8 @@ func TestChoresCompactExcessHistory(t *testing.T) {
 	}
 	b.apply(1, paxos.Command{Sequence: 1, Body: due[0]}, paxos.Command{Sequence: 1, Body: due[0]})
 	b.apply(1)
-	if s := b.m.Sizes(); b.m.Compacted() != 71 || s.Revisions != 30 || b.m.ChangeCount() > 32 { // one may wait for the next compaction
+	// One change may wait for the next compaction.
+	if s := b.m.Sizes(); b.m.Compacted() != 71 || s.Revisions != 30 || b.m.ChangeCount() > 32 {
 		t.Errorf("Sizes = %+v with %d changes, want 30 revisions and at most 32 changes", s, b.m.ChangeCount())
 	}
 	for left := 10; b.m.Sizes().HistoryBytes > 500; left-- {

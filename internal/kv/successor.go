@@ -6,8 +6,8 @@ import (
 	"paxos/internal/rsm"
 )
 
-// SuccessorJump is how far a new cluster's slots, revisions and lease ids jump if the clock cannot be used. It is four months
-// at 100,000 writes a second.
+// SuccessorJump is how far a new cluster's slots, revisions and lease ids jump if the clock cannot be used. It is four
+// months at 100,000 writes a second.
 const SuccessorJump = rsm.SkipMargin
 
 // A new cluster takes its first revision from a clock, so that it exceeds every revision that a lost cluster has

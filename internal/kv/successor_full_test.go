@@ -43,13 +43,16 @@ func TestSuccessorKeepsAllData(t *testing.T) {
 			t.Fatalf("applied %d, revision %d, compacted %d", next.Applied(), next.Revision(), next.Compacted())
 		}
 		if next.ChangeCount() != next.Sizes().Keys {
-			t.Fatalf("the state has %d changes, want one for each of its %d keys", next.ChangeCount(), next.Sizes().Keys)
+			t.Fatalf("the state has %d changes, want one for each of its %d keys",
+				next.ChangeCount(), next.Sizes().Keys)
 		}
 		if !bytes.Equal(before, b.encodedState()) {
 			t.Fatal("the old state has changed")
 		}
 		// The old cluster may have applied more revisions. A watch from any of them must fail.
-		for _, lost := range []kv.Revision{1, old.Revision(), old.Revision() + 1, old.Revision() + kv.SuccessorJump - 1} {
+		for _, lost := range []kv.Revision{
+			1, old.Revision(), old.Revision() + 1, old.Revision() + kv.SuccessorJump - 1,
+		} {
 			if _, _, fail := next.Events(lost, kv.Prefix(""), 0, 0, false); fail == nil ||
 				fail.Code != kv.FailCompacted {
 				t.Fatalf("a watch from revision %d gets %v", lost, fail)

@@ -23,10 +23,10 @@ func (m *Machine) sweepAfter(newChanges int) {
 // commands are, and so shrinks the state and its snapshot.
 func (m *Machine) Sweeping() bool { return m.needsSweep() }
 
-// CompactLastRevision returns a command that frees the history of the last revision, or nil unless all earlier history is
-// compacted. Compaction always keeps the last revision, with all that it deleted, and on a full disk nobody can write a
-// later one. So the command makes a revision without changes, and compacts up to it. Learners propose it while they
-// have no room for a snapshot. It needs paxos.OwnersVersion.
+// CompactLastRevision returns a command that frees the history of the last revision, or nil unless all earlier history
+// is compacted. Compaction always keeps the last revision, with all that it deleted, and on a full disk nobody can
+// write a later one. So the command makes a revision without changes, and compacts up to it. Learners propose it while
+// they have no room for a snapshot. It needs paxos.OwnersVersion.
 func (m *Machine) CompactLastRevision() []byte {
 	if m.Version() < paxos.OwnersVersion || m.compacted < m.revision || m.oldChanges == 0 || m.needsSweep() {
 		return nil

@@ -36,8 +36,8 @@ func KeysToJSON(list []kv.KeyValue, omitValue bool) []api.KV {
 	return out
 }
 
-// ResponsesToJSON converts the responses to the operations ops to their JSON form. If ops is nil, as for a stored outcome,
-// all returned keys go into OpAnswer.Keys.
+// ResponsesToJSON converts the responses to the operations ops to their JSON form. If ops is nil, as for a stored
+// outcome, all returned keys go into OpAnswer.Keys.
 func ResponsesToJSON(list []kv.Response, ops []kv.Op) []api.OpAnswer {
 	out := make([]api.OpAnswer, len(list))
 	for i, r := range list {

@@ -50,7 +50,7 @@ func (l *Loop) Ask(ctx context.Context, e paxos.Envelope, callback func(paxos.En
 	return l.inbox.put(ctx, l.newQuestionItem(&pendingQuestion{callback: callback}, e))
 }
 
-// Question holds the arguments of one Ask, for AskAll and AskLater. Told is the callback.
+// Question holds the arguments of one Ask, for AskAll and AskLater.
 type Question struct {
 	Envelope paxos.Envelope
 	Callback func(paxos.Envelope, error)
@@ -62,13 +62,14 @@ func (l *Loop) AskAll(ctx context.Context, questions []Question) (taken int, err
 	var buf [64]Item // avoids an allocation; longer lists are rare
 	items := buf[:0]
 	for i := range questions {
-		items = append(items, l.newQuestionItem(&pendingQuestion{callback: questions[i].Callback}, questions[i].Envelope))
+		pending := &pendingQuestion{callback: questions[i].Callback}
+		items = append(items, l.newQuestionItem(pending, questions[i].Envelope))
 	}
 	return l.inbox.putAll(ctx, items)
 }
 
 // AskLater is like AskAll for questions that are not known until their turn. The loop calls gather in its own
-// goroutine, in that turn or when it stops, and calls each Told once. gather must not block, and must return only
+// goroutine, in that turn or when it stops, and calls each Callback once. gather must not block, and must return only
 // messages that the role answers. If AskLater returns an error, such as ErrFull, gather is never called.
 func (l *Loop) AskLater(gather func() []Question) error {
 	_, err := l.inbox.tryPut(Item{gather: gather}, false)

@@ -116,7 +116,9 @@ func (d *LearnerDisk) checkBlank() error {
 	return err
 }
 
-func (d *LearnerDisk) write(writeIdentity func(wal.FS, string, wal.StoredIdentity) error, stored wal.StoredIdentity) error {
+func (d *LearnerDisk) write(
+	writeIdentity func(wal.FS, string, wal.StoredIdentity) error, stored wal.StoredIdentity,
+) error {
 	if err := writeIdentity(d.fs, d.dir, stored); err != nil {
 		return fmt.Errorf("identity in %s: %w", d.dir, err)
 	}

@@ -65,7 +65,7 @@ type Meter interface {
 	Turned(at time.Time, items int, events []paxos.Event)
 }
 
-// defaultCapacity is the default Options.Room. It also bounds a turn, except that an AskLater item may hold many
+// defaultCapacity is the default Options.Capacity. It also bounds a turn, except that an AskLater item may hold many
 // questions.
 const defaultCapacity = 4096
 
@@ -105,7 +105,7 @@ type Loop struct {
 	configuration    atomic.Pointer[paxos.Configuration]
 }
 
-// Counts holds a loop's totals since it was created. Looks counts inspections.
+// Counts holds a loop's totals since it was created.
 type Counts struct {
 	Turns, Steps, Inspections, Records, Syncs, Sent, Rejected atomic.Uint64
 	// StepsOf and SentOf break Steps and Sent down by message kind.
@@ -141,7 +141,7 @@ func (l *Loop) AfterTurns(fn func()) { l.afterTurn = append(l.afterTurn, fn) }
 // Counts returns the loop's counters.
 func (l *Loop) Counts() *Counts { return &l.counts }
 
-// Waiting returns the number of queued items. Only the cancellations of Do can raise it above Options.Room.
+// Waiting returns the number of queued items. Only the cancellations of Do can raise it above Options.Capacity.
 func (l *Loop) Waiting() int { return l.inbox.waiting() }
 
 // stop closes the inbox and fails every unanswered question with ErrStopped.

@@ -86,7 +86,7 @@ func (t *table) Repeat(key string, body []byte, at paxos.Outcome) (_ paxos.Outco
 	return first, true
 }
 
-// Remember records the outcome of a key that has none yet. For a user key, check Crowding first.
+// Remember records the outcome of a key that has none yet. For a user key, call CheckKeyRoom first.
 func (m *Machine) Remember(k KeyNote) {
 	k.used = m.time
 	m.keyed[classOf(k.Key)].add(&k)

@@ -30,8 +30,8 @@ func (m *Machine) setMembers(members paxos.Members, snapshotDue bool) {
 // position returns the position of the slot that is being applied.
 func (s *State) position() paxos.Position { return paxos.Position{Slot: s.next - 1, Time: s.time} }
 
-// Recover sets the members of a state on which Succeed was just called. The new configuration is complete from its
-// first slot on. It replaces the configuration old, which may be nil, and the clusters listed in instead.
+// Recover sets the members of a state on which BeginNewCluster was just called. The new configuration is complete from
+// its first slot on. It replaces the configuration old, which may be nil, and the clusters listed in instead.
 //
 // The state also gets paxos.OldestVersion at once, because client services remember that the old cluster had that
 // version.

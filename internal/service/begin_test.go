@@ -14,7 +14,9 @@ func TestNodeIsReadyWhenItHasCaughtUp(t *testing.T) {
 	testcluster.Run(t, fourHosts, func(t *testing.T, c *testcluster.Cluster) {
 		acceptor := startInitialisedAcceptor(t, c)
 		learner, client := start(c.Host("learner1")), start(c.Host("client1"))
-		c.Within(testcluster.SettleTime, "readiness", func() error { return errors.Join(learner.Ready(), client.Ready()) })
+		c.Within(testcluster.SettleTime, "readiness", func() error {
+			return errors.Join(learner.Ready(), client.Ready())
+		})
 		if readHealth(t, learner).Cluster.IsZero() {
 			t.Error("the learner is ready and knows no cluster")
 		}

@@ -166,7 +166,8 @@ func TestClustersStayApartOnASwappedDirectory(t *testing.T) {
 			wrong.ReplaceDisk(b[0].Disk, roles...)
 			wrong.Start()
 			// If only the learner's directory is wrong, the learner exits as soon as it hears from the acceptors.
-			s.Within(testcluster.SettleTime, "the learner to refuse reads or end, and to name both clusters", func() error {
+			what := "the learner to refuse reads or end, and to name both clusters"
+			s.Within(testcluster.SettleTime, what, func() error {
 				r := wrong.Do(paxos.LearnerRole, "GET /kv/whose?consistency=stale", "")
 				if r.Status == 0 && roles != nil && strings.Contains(wrong.Log(), "the acceptors to cluster") {
 					return nil

@@ -129,7 +129,8 @@ func (n *storeNode) newEtcd(parts edge.Parts) (_ *etcd.Server, err error) {
 			return nil, err
 		}
 		n.frontEnds.identity = parts.Identity
-		if time.Now().After(parts.Identity.Expiry()) { // only warn: the other ports work, and a new file needs no restart
+		// Only warn: the other ports work, and a new file needs no restart.
+		if time.Now().After(parts.Identity.Expiry()) {
 			n.Log.Warnf("--etcd-tls-cert: %s has expired, so etcd's clients cannot connect", files.Certificate)
 		}
 	}

@@ -72,6 +72,7 @@ func (p proposers) request(ctx context.Context, id paxos.NodeID, method, path st
 		return nil
 	}
 	var problem api.Problem
-	_ = json.NewDecoder(io.LimitReader(response.Body, httpbase.SmallRequestBytes)).Decode(&problem) // the detail is optional
+	// The detail is optional.
+	_ = json.NewDecoder(io.LimitReader(response.Body, httpbase.SmallRequestBytes)).Decode(&problem)
 	return fmt.Errorf("%s answers %s: %s", id, response.Status, problem.Detail)
 }

@@ -138,7 +138,8 @@ func (m *storeMachine) CheckLearners(wanted []paxos.NodeID) error {
 // CheckNewLearner refuses a learner whose limits would stop all writes as soon as it is a member.
 func (m *storeMachine) CheckNewLearner(id paxos.NodeID, limits api.Limits) error {
 	check := func(room kv.Room, own paxos.Number) error {
-		lowers := room.Limit == 0 || int(own) < room.Limit-room.Limit/jitterDivisor // a full store may replace a machine
+		// A full store may replace a machine.
+		lowers := room.Limit == 0 || int(own) < room.Limit-room.Limit/jitterDivisor
 		if room.Limit, room.Used = int(own), room.Used-room.History; lowers && room.Exceeded(false) {
 			return fmt.Errorf("the state has %d bytes, and %s allows %d at %s", room.Used, room.Flag, room.Limit, id)
 		}
@@ -158,7 +159,7 @@ type packsState struct {
 	isDiskLow bool
 }
 
-// needsCleanup reports whether an extra snapshot should repair the packs or remove their garbage (Untidy). An extra
+// needsCleanup reports whether an extra snapshot should repair the packs or remove their garbage (NeedsSave). An extra
 // snapshot counts as a regular snapshot, and lets the acceptors truncate. So a little garbage that an interim snapshot
 // has left waits for the next save.
 func needsCleanup(shelf packs.Stats, keeper snapshot.Stats) bool {

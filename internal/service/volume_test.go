@@ -11,7 +11,7 @@ import (
 	"paxos/test/support/testutil"
 )
 
-// A learner takes extra snapshots while its packs hold garbage (Untidy). It gives up after maxFutileSaves saves that
+// A learner takes extra snapshots while its packs hold garbage (NeedsSave). It gives up after maxFutileSaves saves that
 // change nothing, until the state of the packs changes.
 func TestExtraSavesEndWithoutProgress(t *testing.T) {
 	var saves extraSaves

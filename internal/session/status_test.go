@@ -38,7 +38,8 @@ func TestOutcomesAreCounted(t *testing.T) {
 	for range maxPending + 2 { // two more than fit
 		d.submit("u", "x", 100)
 	}
-	if got, want := d.s.OutcomeCounts(), (session.OutcomeCounts{Applied: 1, NotApplied: 3, Unknown: 1, NoEffect: 1}); got != want {
+	want := session.OutcomeCounts{Applied: 1, NotApplied: 3, Unknown: 1, NoEffect: 1}
+	if got := d.s.OutcomeCounts(); got != want {
 		t.Errorf("got %+v, want %+v", got, want)
 	}
 }

@@ -150,7 +150,8 @@ func (w *World) startProcess(h *host) {
 		w.handleStartError(h, err)
 		return
 	}
-	options := node.Options{Role: p.role, Store: p, Network: p.network(w), Keeper: p, Meter: p, Now: w.clock, Capacity: 1}
+	options := node.Options{Role: p.role, Store: p, Network: p.network(w), Keeper: p, Meter: p,
+		Now: w.clock, Capacity: 1}
 	if h.machine != nil {
 		p.lives, p.streams, options.Admit = h.machine.lives, map[*process]bool{}, p.recordLife
 	}

@@ -170,7 +170,7 @@ func (c *Counts) machineCounts() map[string]int64 {
 }
 
 // recordLife is called for each message that a node of a machine receives (node.Options.Admit). Like
-// transport.Memory.Hear, it records the life in a message from an acceptor that the configuration lists.
+// transport.LifeStore.Hear, it records the life in a message from an acceptor that the configuration lists.
 func (p *process) recordLife(e paxos.Envelope) error {
 	store, life := paxos.LifeIn(e.Message)
 	if c := p.loop.Configuration(); c != nil && c.Lists(paxos.StoreOf{Acceptor: e.From, Store: store}) {

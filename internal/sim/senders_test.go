@@ -10,8 +10,8 @@ import (
 	"paxos/paxos"
 )
 
-// If a node's certificate names its role, streams accept only the messages that transport.Sends lists for that role.
-// The test checks that list against the messages that simulated nodes really send, in both directions.
+// If a node's certificate names its role, streams accept only the messages that transport.RoleSends lists for that
+// role. The test checks that list against the messages that simulated nodes really send, in both directions.
 func TestSendersMatchTheRolesThatStreamsExpect(t *testing.T) {
 	roles := []paxos.RoleName{paxos.ProposerRole, paxos.AcceptorRole, paxos.LearnerRole, paxos.ClientRole}
 	missing := map[string]bool{}

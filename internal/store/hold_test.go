@@ -17,8 +17,8 @@ import (
 	"paxos/paxos"
 )
 
-// The batcher holds puts back while at least serve.HoldThreshold are unanswered, to bundle them. It releases them when as
-// many are held as are unanswered (at most serve.MaxHeld), or after the time calls.Hold.
+// The batcher holds puts back while at least serve.HoldThreshold are unanswered, to bundle them. It releases them when
+// as many are held as are unanswered (at most serve.MaxHeld), or after the time calls.BatchDelay.
 
 // slowRole answers its oldest pending command each time that it receives an AskRead.
 type slowRole struct {

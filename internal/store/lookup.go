@@ -144,7 +144,7 @@ func (l *Lookup) Finish() error {
 	return l.denied
 }
 
-// reportWait passes the time that a linearizable lookup waited for the acceptors to Reader.Asked.
+// reportWait passes the time that a linearizable lookup waited for the acceptors to Reader.OnQuorumRead.
 func (l *Lookup) reportWait(took time.Duration, answered bool) {
 	if l.request.MaxAge != 0 || l.reader.OnQuorumRead == nil {
 		return

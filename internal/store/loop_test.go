@@ -127,7 +127,8 @@ func TestWatchesAndWaitsCostTheLoopNothing(t *testing.T) {
 		}
 	}
 	<-matching.done
-	if n := s.Loop.Counts().Inspections.Load() - inspections; n > 3*writes { // the feed inspects the loop twice per poll
+	// The feed inspects the loop twice per poll.
+	if n := s.Loop.Counts().Inspections.Load() - inspections; n > 3*writes {
 		t.Errorf("%d inspections of the loop for %d writes", n, writes)
 	}
 	if _, err := s.Release(ctx, store.Call{}, kv.Release{Name: "l", Token: places[0].Token}); err != nil {

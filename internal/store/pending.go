@@ -33,8 +33,8 @@ func (s *Store) Start(ctx context.Context, p *Pending, call Call, onDone func())
 // MaxChargePerRequest is the limit on the total Charge of one request's unanswered commands.
 const MaxChargePerRequest = 512
 
-// Charge returns how much the command counts towards MaxChargePerRequest: 1, plus 1 for each 2 KiB of its body. A cluster needs
-// as much time for 2 KiB as for a small command.
+// Charge returns how much the command counts towards MaxChargePerRequest: 1, plus 1 for each 2 KiB of its body. A
+// cluster needs as much time for 2 KiB as for a small command.
 func (p *Pending) Charge() int64 { return 1 + int64(len(p.Body))>>11 }
 
 // Settle implements Receiver.

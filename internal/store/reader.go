@@ -22,8 +22,8 @@ type Reader struct {
 	*Node
 	Machine *kv.Machine // touched in the loop only
 	Watches *WatchLimit
-	// OnQuorumRead, if not nil, is called with how long each linearizable read waited for the acceptors, and whether they
-	// answered.
+	// OnQuorumRead, if not nil, is called with how long each linearizable read waited for the acceptors, and whether
+	// they answered.
 	OnQuorumRead func(took time.Duration, answered bool)
 	// LogTime estimates the current log time. Call it in the loop.
 	LogTime func() paxos.LogTime

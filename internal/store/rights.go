@@ -24,12 +24,14 @@ const UnknownRights = math.MaxUint64
 var operator = kv.Identity{User: kv.Root}
 
 // A locked learner cannot sign a token for an operator, because its state may have no key. It returns operatorToken in
-// its place, which proves nothing: see Caller.Vouched. operatorTTL is too short for the login to be cached.
+// its place, which proves nothing: see Caller.ForwardedCredentials. operatorTTL is too short for the login to be
+// cached.
 const operatorToken, operatorTTL = "operator", time.Minute
 
-// ForwardedCredentials returns the credentials of a request that this caller forwards to a learner. It treats operatorToken from a
-// client service as root's certificate, because a client service sends that token only after it has seen an operator's
-// certificate. Never call Vouched for a login, where a client service forwards whatever a user has sent.
+// ForwardedCredentials returns the credentials of a request that this caller forwards to a learner. It treats
+// operatorToken from a client service as root's certificate, because a client service sends that token only after it
+// has seen an operator's certificate. Never call ForwardedCredentials for a login, where a client service forwards
+// whatever a user has sent.
 func (c Caller) ForwardedCredentials(proof Credentials) Credentials {
 	if c.IsService && proof.Token == operatorToken {
 		return Credentials{Certificate: kv.Root}

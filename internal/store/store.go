@@ -43,7 +43,7 @@ type Call struct {
 type Store struct {
 	*Node
 	Reads Reads // reads from the learners
-	// Pursues reports whether the session still has a command in flight (see session.Session.Pursues). Set it before
+	// Pursues reports whether the session still has a command in flight (see session.Session.IsPending). Set it before
 	// the first command.
 	Pursues func(paxos.Sequence) bool
 
@@ -95,7 +95,7 @@ func check(call Call, body []byte, limits kv.Limits) (Request, error) {
 }
 
 // CheckFlat is Check for a kv.Flat, the transaction of the APIs of etcd and Consul. A conditional put may share a
-// bundle, so its Else must be empty.
+// bundle if its Else is empty or is one read of a single key (see kv.Flat.MayBundle).
 func (s *Store) CheckFlat(call Call, t kv.Flat) (Request, error) {
 	r, err := s.Check(call, kv.Encode(t))
 	r.mayBundle = call.Key == "" && t.MayBundle()

@@ -74,7 +74,8 @@ func TestMalformedReadIsRefused(t *testing.T) {
 		}
 	}
 	for _, status := range []int{1, 199, 600, 1 << 30} {
-		if _, err := wire.DecodeAnswer(wire.AppendAnswer(nil, wire.Answer{ID: 1, Status: status})[5:]); !errors.Is(err, wire.ErrFrame) {
+		frame := wire.AppendAnswer(nil, wire.Answer{ID: 1, Status: status})
+		if _, err := wire.DecodeAnswer(frame[5:]); !errors.Is(err, wire.ErrFrame) {
 			t.Errorf("status %d: %v", status, err)
 		}
 	}

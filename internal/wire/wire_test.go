@@ -95,7 +95,8 @@ func TestKeptFramesSurviveLaterReads(t *testing.T) {
 		seen = append(seen, content)
 	}
 	for i, content := range seen {
-		if id, problem, err := wire.DecodeRefused(content); err != nil || id != uint64(i) || problem[0] != byte(i) || problem[999] != byte(i) {
+		if id, problem, err := wire.DecodeRefused(content); err != nil || id != uint64(i) ||
+			problem[0] != byte(i) || problem[999] != byte(i) {
 			t.Fatalf("frame %d is %d now, %v", i, id, err)
 		}
 	}

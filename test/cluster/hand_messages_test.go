@@ -21,8 +21,9 @@ import (
 
 // manualProposer plays a person who sends Paxos messages by hand, through HTTP. It also restarts nodes.
 //
-// The embedded Student sends the messages. Its Survey returns the acceptors' highest promise and the first unused slot,
-// and its Write makes an ordinary write. Nodes refuse a manual message that breaks a rule of Paxos, and name that rule.
+// The embedded ManualProposer sends the messages. Its Survey returns the acceptors' highest promise and the first
+// unused slot, and its Write makes an ordinary write. Nodes refuse a manual message that breaks a rule of Paxos, and
+// name that rule.
 type manualProposer struct {
 	*harness.ManualProposer
 	*driver

@@ -87,7 +87,8 @@ func TestMoveInAfterMigrateAndStraightBack(t *testing.T) {
 	}
 	mustOutput(t, buildProgram(t, "paxosctl"), "restore", saveSnapshot(t, clientConfig(address, "root")),
 		"--data", cluster.Dir())
-	if diff := cmp.Diff(want, m.readAll(m.restoreToEtcd(cluster.NodesWithRole(paxos.ClientRole)[0].Etcd, 1000))); diff != "" {
+	restored := m.restoreToEtcd(cluster.NodesWithRole(paxos.ClientRole)[0].Etcd, 1000)
+	if diff := cmp.Diff(want, m.readAll(restored)); diff != "" {
 		t.Error(diff)
 	}
 }

@@ -56,7 +56,7 @@ var nodeConnections = []allowedConnection{
 
 // backupConnections lists the connections of the backup's pod. That pod is not a node, and accepts no connections.
 var backupConnections = []allowedConnection{
-	{"backup", "client", true, "internal/ctl/cli.Env.Gossip"},
+	{"backup", "client", true, "internal/ctl/cli.Env.GossipMembers"},
 	{"backup", "learner", true, "client.Client.Snapshot client.Client.ReadLog client.Client.ReportArchive"},
 }
 

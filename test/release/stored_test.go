@@ -289,7 +289,8 @@ func (m *mixedCluster) sendRequests(requests []string) {
 	token := ""
 	for _, line := range requests {
 		part := strings.SplitN(line, " ", 4)
-		url := "http://root:secret@" + m.NodesWithRole(paxos.ClientRole)[0].Address + strings.ReplaceAll(part[1], "TOKEN", token)
+		url := "http://root:secret@" + m.NodesWithRole(paxos.ClientRole)[0].Address +
+			strings.ReplaceAll(part[1], "TOKEN", token)
 		r, err := http.NewRequestWithContext(m.t.Context(), part[0], url, strings.NewReader(part[3]))
 		testutil.Must(m.t, err)
 		if part[2] != "-" {

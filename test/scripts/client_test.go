@@ -64,7 +64,8 @@ func TestHostileValues(t *testing.T) {
 // readSlot returns the values of one slot, read at client1.
 func readSlot(t *testing.T, c *local.Cluster, slot string) (page client.Page) {
 	t.Helper()
-	response, err := http.Get("http://" + c.NodesWithRole(paxos.ClientRole)[0].Address + "/read?limit=10000&slot=" + slot)
+	address := c.NodesWithRole(paxos.ClientRole)[0].Address
+	response, err := http.Get("http://" + address + "/read?limit=10000&slot=" + slot)
 	if err != nil {
 		t.Fatal(err)
 	}

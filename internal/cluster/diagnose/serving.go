@@ -50,8 +50,8 @@ func (st Status) Service(endpoints []string) (s Service) {
 // Sentence names the client services at which writes fail.
 func (s Service) Sentence() string { return "writes fail at " + strings.Join(s.Obstacles, "; at ") }
 
-// HasUnexplainedSilence reports whether a node does not answer although the platform does not know it to be stopped. The network may
-// then hide a working cluster from the observer. state is Platform.State, and may be nil.
+// HasUnexplainedSilence reports whether a node does not answer although the platform does not know it to be stopped.
+// The network may then hide a working cluster from the observer. state is Platform.State, and may be nil.
 func (st Status) HasUnexplainedSilence(state func(paxos.NodeID) string) bool {
 	return slices.ContainsFunc(st.Silent(""), func(id paxos.NodeID) bool { return state == nil || state(id) == "" })
 }

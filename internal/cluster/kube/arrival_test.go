@@ -77,8 +77,8 @@ func TestWaitForAnotherListingEndsWithTheContext(t *testing.T) {
 	ctx, cancel := context.WithCancel(t.Context())
 	cancel()
 	for name, list := range map[string]func() error{
-		"Look":  func() error { return c.LoadNodes(ctx) },
-		"podAt": func() error { _, err := c.podAt(ctx, "10.244.0.99"); return err },
+		"LoadNodes": func() error { return c.LoadNodes(ctx) },
+		"podAt":     func() error { _, err := c.podAt(ctx, "10.244.0.99"); return err },
 	} {
 		done := make(chan error, 1)
 		go func() { done <- list() }()

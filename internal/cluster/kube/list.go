@@ -40,7 +40,7 @@ func (c *Cluster) lockListing(ctx context.Context) error {
 
 func (c *Cluster) unlockListing() { <-c.listing }
 
-// listNodes does the work of Look. The caller must have called lockListing.
+// listNodes does the work of LoadNodes. The caller must have called lockListing.
 func (c *Cluster) listNodes(ctx context.Context) error {
 	var deployments deploymentList
 	var pods podList

@@ -35,7 +35,7 @@ type Cluster struct {
 	config    *rest.Config
 	transport http.RoundTripper
 
-	// Secure sets these.
+	// ConfigureTLS sets these.
 	proxyScheme  string          // "https:" if the proxy must use TLS towards the nodes
 	portForwards *http.Transport // nil without an operator's certificate
 

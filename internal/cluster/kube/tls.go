@@ -29,9 +29,9 @@ const (
 	idleTimeout         = time.Minute
 )
 
-// ConfigureTLS finds out whether the nodes require TLS. If they do, and the user may read OperatorSecret or AuthoritySecret,
-// requests go through port-forwards with an operator's certificate: the API server's proxy cannot present one. Other
-// users stay with the proxy. Call it before the first RoundTrip.
+// ConfigureTLS finds out whether the nodes require TLS. If they do, and the user may read OperatorSecret or
+// AuthoritySecret, requests go through port-forwards with an operator's certificate: the API server's proxy cannot
+// present one. Other users stay with the proxy. Call it before the first RoundTrip.
 func (c *Cluster) ConfigureTLS(ctx context.Context) error {
 	var settings struct {
 		Data map[string]string `json:"data"`

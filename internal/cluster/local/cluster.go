@@ -57,7 +57,8 @@ func New(o Options) (*Cluster, error) {
 // ErrNoDirectory means that a path is not a directory.
 var ErrNoDirectory = errors.New("is not a directory")
 
-// LoadOptions returns the options with which the cluster in dir was last started. found is false if it was never started.
+// LoadOptions returns the options with which the cluster in dir was last started. found is false if it was never
+// started.
 func LoadOptions(dir string) (o Options, found bool, err error) {
 	text, err := os.ReadFile(filepath.Join(dir, optionsFile))
 	switch info, statErr := os.Stat(dir); {

@@ -169,7 +169,8 @@ func TestClusterStartsInitialisesAndStops(t *testing.T) {
 		}
 	}
 	addresses, err := os.ReadFile(filepath.Join(c.Dir(), "addresses"))
-	if lines := strings.Split(string(addresses), "\n"); err != nil || len(lines) != 6 || lines[4] != "client1="+c.NodesWithRole(paxos.ClientRole)[0].Address {
+	lines := strings.Split(string(addresses), "\n")
+	if err != nil || len(lines) != 6 || lines[4] != "client1="+c.NodesWithRole(paxos.ClientRole)[0].Address {
 		t.Errorf("addresses file = %q, %v; want five lines, with client1 last", addresses, err)
 	}
 	saved, found, err := LoadOptions(c.Dir())

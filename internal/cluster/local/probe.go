@@ -32,8 +32,8 @@ func NewProbeKey() string { return "paxosctl-" + rand.Text() }
 // IsProbeKey reports whether a name has the form that NewProbeKey returns.
 func IsProbeKey(name string) bool { return probeKey.MatchString(name) }
 
-// WaitServing waits until each running client service has answered a write and a linearizable read. It is not enough that
-// there is a leader and all nodes have joined: a learner may still have much of the log to apply.
+// WaitServing waits until each running client service has answered a write and a linearizable read. It is not enough
+// that there is a leader and all nodes have joined: a learner may still have much of the log to apply.
 func (c *Cluster) WaitServing(ctx context.Context, progress ProgressFunc) error {
 	// The write deletes a key that does not exist. That changes nothing, uses no caller's idempotency key, and is
 	// accepted even while disks are full.
@@ -84,8 +84,8 @@ func (c *Cluster) probeKeyRequest(ctx context.Context, n Node, method, path stri
 	return err
 }
 
-// WhyCannotServe says why the cluster cannot answer writes however long the caller waits: no node of some role runs, or too few
-// acceptors can vote. Otherwise it returns "".
+// WhyCannotServe says why the cluster cannot answer writes however long the caller waits: no node of some role runs, or
+// too few acceptors can vote. Otherwise it returns "".
 func (c *Cluster) WhyCannotServe(ctx context.Context) string {
 	for role, name := range map[paxos.RoleName]string{paxos.ProposerRole: "proposer", paxos.LearnerRole: "learner", paxos.ClientRole: "client service"} {
 		if len(c.nodesWithStatus(role, Running)) == 0 {

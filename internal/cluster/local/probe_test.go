@@ -50,7 +50,7 @@ func TestUnableNamesWhatIsMissing(t *testing.T) {
 	c := newFakeCluster(t, t.TempDir(), "--cluster", "0123456789abcdef0123456789abcdef")
 	for _, x := range []struct {
 		start paxos.NodeID
-		want  string // Unable's answer before that node is started
+		want  string // WhyCannotServe's answer before that node is started
 	}{{"client1", "no"}, {"learner1", "no"}, {"proposer2", "no proposer runs"}, {"acceptor1", "0 of 1 acceptors can vote and 1 are needed"}} {
 		if got := c.WhyCannotServe(testContext(t)); !strings.HasPrefix(got, x.want) {
 			t.Errorf("before %s runs: reason = %q, want %q", x.start, got, x.want)

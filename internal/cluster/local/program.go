@@ -10,9 +10,9 @@ import (
 	"path/filepath"
 )
 
-// InstallProgram copies a program into the cluster's directory, and returns the copy's path. Nodes need the copy to restart: "go
-// run" removes its program when it ends, and a rebuild would change it. The same program is copied only once. Copies of
-// other programs are removed, which does not affect processes that run them.
+// InstallProgram copies a program into the cluster's directory, and returns the copy's path. Nodes need the copy to
+// restart: "go run" removes its program when it ends, and a rebuild would change it. The same program is copied only
+// once. Copies of other programs are removed, which does not affect processes that run them.
 func InstallProgram(dir, program string) (string, error) {
 	dir, err := filepath.Abs(filepath.Join(dir, "bin"))
 	if err != nil {

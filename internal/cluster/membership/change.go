@@ -46,7 +46,7 @@ type Observer interface {
 	Completed(made api.Membership, took time.Duration)
 }
 
-// Change carries out a Plan. Call Want, and then Run. Its own errors are of type *exit.Error.
+// Change carries out a Plan. Call WantedMembers, and then Run. Its own errors are of type *exit.Error.
 type Change struct {
 	Plan
 	Cluster  Cluster

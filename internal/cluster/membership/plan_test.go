@@ -27,7 +27,8 @@ func newPlan(members, waiting string) *Plan {
 			c.Current.Disks = append(c.Current.Disks, seen)
 		}
 	}
-	c.Current.Configuration = &paxos.Configuration{At: 1, Since: 1, Set: paxos.NewSet(disks, []paxos.NodeID{"learner1"})}
+	c.Current.Configuration = &paxos.Configuration{At: 1, Since: 1,
+		Set: paxos.NewSet(disks, []paxos.NodeID{"learner1"})}
 	return c
 }
 
@@ -92,7 +93,8 @@ func TestReplaceEditsTheWantedMembers(t *testing.T) {
 	} {
 		plan := newPlan("abC", "d")
 		plan.Roles, plan.Warn = map[paxos.NodeID]paxos.RoleName{"d": paxos.AcceptorRole}, t.Logf
-		want := api.MemberChange{Acceptors: plan.Current.Configuration.Acceptors(), Learners: []paxos.NodeID{"learner1"}}
+		want := api.MemberChange{Acceptors: plan.Current.Configuration.Acceptors(),
+			Learners: []paxos.NodeID{"learner1"}}
 		err := plan.Replace(&want, c.old, c.next, true)
 		same := slices.Equal(slices.Sorted(slices.Values(want.Acceptors)), nodeIDs(strings.Split(c.acceptors, "")))
 		if exitCode(err) != c.code || !same || len(want.Renew) != c.renew {

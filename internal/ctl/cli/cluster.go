@@ -340,9 +340,11 @@ func fetchStatus(ctx context.Context, p *Cluster, t diagnose.Target) diagnose.No
 	return status
 }
 
-// RunWithCluster returns a RunE function that finds the cluster and calls run. It is for commands that have nothing to check
-// before they connect.
-func (env *Env) RunWithCluster(run func(context.Context, *Cluster, []string) error) func(*cobra.Command, []string) error {
+// RunWithCluster returns a RunE function that finds the cluster and calls run. It is for commands that have nothing to
+// check before they connect.
+func (env *Env) RunWithCluster(
+	run func(context.Context, *Cluster, []string) error,
+) func(*cobra.Command, []string) error {
 	return func(cmd *cobra.Command, args []string) error {
 		return env.WithCluster(cmd, func(ctx context.Context, p *Cluster) error { return run(ctx, p, args) })
 	}

@@ -110,8 +110,8 @@ func (r changeOutputWriter) Write(b []byte) (int, error) {
 	return n, err
 }
 
-// RecordChange records that the command has changed the cluster. If the result then cannot be written, the error says that
-// the change was made, so that the user does not repeat the command.
+// RecordChange records that the command has changed the cluster. If the result then cannot be written, the error says
+// that the change was made, so that the user does not repeat the command.
 func (pr *Printer) RecordChange(format string, args ...any) {
 	if pr.change == nil {
 		pr.change = &changeRecord{}

@@ -14,10 +14,10 @@ import (
 
 const raiseInterval = 100 * time.Millisecond
 
-// RaiseNewClusterVersion raises a new cluster's version to the newest that its nodes support. It waits briefly until the
-// learners have that version and, if the cluster needs logins, its users. It never fails, because the cluster already
-// exists. If the version is not raised here, the learners reach paxos.OldestVersion by themselves, and a newer version
-// in the same way as after an upgrade.
+// RaiseNewClusterVersion raises a new cluster's version to the newest that its nodes support. It waits briefly until
+// the learners have that version and, if the cluster needs logins, its users. It never fails, because the cluster
+// already exists. If the version is not raised here, the learners reach paxos.OldestVersion by themselves, and a newer
+// version in the same way as after an upgrade.
 func (env *Env) RaiseNewClusterVersion(ctx context.Context, p *Cluster) {
 	ctx, cancel := context.WithTimeout(ctx, 2*diagnose.AnswerTimeout)
 	defer cancel()

@@ -92,7 +92,8 @@ func (l *scanner) scanNode(ctx context.Context, n *scannedNode) error {
 	}
 	switch {
 	case n.Role == paxos.AcceptorRole && n.state.Standing == paxos.Member.String():
-		l.onlooker.Acceptor(n.ID, audit.AcceptorStatus{Store: n.state.Store, Promise: n.state.Promise, Floor: n.state.Floor, Highest: n.state.Highest})
+		l.onlooker.Acceptor(n.ID, audit.AcceptorStatus{Store: n.state.Store, Promise: n.state.Promise,
+			Floor: n.state.Floor, Highest: n.state.Highest})
 	case n.Role == paxos.LearnerRole:
 		return l.scanLog(ctx, n)
 	}

@@ -78,7 +78,8 @@ func checkUsable(env *cli.Env, st diagnose.Status) error {
 	}
 	service := st.Service(platform.Endpoints)
 	switch startAll := startHint(env, st.Silent("")); {
-	case service.Leader != "" && st.HasUnexplainedSilence(platform.State): // fine: a client service reaches nodes that we cannot
+	case service.Leader != "" && st.HasUnexplainedSilence(platform.State):
+		// Fine: a client service reaches nodes that we cannot.
 	case st.Leader == "" && !learnerReady:
 		return exit.Errorf(exit.Unavailable, quorum+cmp.Or(startAll, startLearner), "%s; %s", noLeader, noLearner)
 	case st.Leader == "":

@@ -35,7 +35,7 @@ type memberChange struct {
 	*cli.Env
 	membership.Change
 	cluster        *cli.Cluster
-	learnerAddress string // the learner that reported Change.Now, the current membership
+	learnerAddress string // the learner that reported Change.Current, the current membership
 	steps          []memberStep
 
 	nodes        []diagnose.Target // all nodes

@@ -91,7 +91,8 @@ func diskRows(m *client.Membership) (rows []memberRow) {
 		case d.Standing == paxos.Left && c.Complete():
 			r.Status, r.Why = "left", "it may be stopped, and this disk deleted"
 		default:
-			r.Status, r.Why = "left", "it is not listed; keep its disk, which may be another cluster's or still be needed"
+			r.Status = "left"
+			r.Why = "it is not listed; keep its disk, which may be another cluster's or still be needed"
 		}
 		rows = append(rows, r)
 	}

@@ -61,7 +61,8 @@ type File struct {
 // IsMark reports whether the file is a mark: a segment without entries, which records that the log was idle until Time.
 func (f *File) IsMark() bool { return f.First > f.Last }
 
-// EffectiveTime returns Time, or the time of a later file if Catalog.Survey has found that the writer's clock was wrong.
+// EffectiveTime returns Time, or the time of a later file if Catalog.Survey has found that the writer's clock was
+// wrong.
 func (f *File) EffectiveTime() time.Time { return *cmp.Or(f.correctedTime, &f.Time) }
 
 // IsMistimed reports whether Survey has found that the writer's clock was wrong.

@@ -11,7 +11,7 @@ import (
 // This file computes what an archive can restore, from the names of its files alone. A base is a full backup, and a
 // segment holds log entries. A mark is an empty segment that records an idle log. A timeline is the files of one
 // continuous log, and a History groups the timelines of the same log. A file is mistimed if its writer's clock was
-// wrong; File.Moment then returns a corrected time.
+// wrong; File.EffectiveTime then returns a corrected time.
 
 // Period is the time between two moments.
 type Period struct {
@@ -59,7 +59,8 @@ func (h *History) spansOf(files Catalog) (spans []Span) {
 	bases, segments := files.intact()
 	for _, base := range bases {
 		if len(spans) == 0 || base.Last > spans[len(spans)-1].Last {
-			spans = append(spans, Span{History: h, Period: Period{base.EffectiveTime(), base.EffectiveTime()}, Last: base.Last})
+			period := Period{base.EffectiveTime(), base.EffectiveTime()}
+			spans = append(spans, Span{History: h, Period: period, Last: base.Last})
 		}
 		s := &spans[len(spans)-1]
 		s.Bases = append(s.Bases, base)
@@ -156,7 +157,8 @@ func (s Survey) CanRestoreEnd() bool {
 // a lower slot.
 func (h *History) forksFrom(earlier Span) bool {
 	first := h.Files[0]
-	return h != earlier.History && first.EffectiveTime().After(earlier.To) && (first.isFork() || first.Last < earlier.Last)
+	return h != earlier.History && first.EffectiveTime().After(earlier.To) &&
+		(first.isFork() || first.Last < earlier.Last)
 }
 
 // Unneeded returns the files that are not needed to restore any moment from cutoff on, and the anchors: the bases that
@@ -176,7 +178,8 @@ func (s Survey) Unneeded(cutoff time.Time) (unneeded, anchors Catalog) {
 	// unneededFilter returns a test for the unneeded files among files, and adds their anchor to anchors. If all files
 	// are older than the newest anchor, all are unneeded.
 	unneededFilter := func(files Catalog) func(*File) bool {
-		if !slices.ContainsFunc(files, func(f *File) bool { return !f.EffectiveTime().Before(newest.EffectiveTime()) }) {
+		isAsNew := func(f *File) bool { return !f.EffectiveTime().Before(newest.EffectiveTime()) }
+		if !slices.ContainsFunc(files, isAsNew) {
 			return func(*File) bool { return true }
 		}
 		anchor := files.anchor(cutoff)

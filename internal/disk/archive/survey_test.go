@@ -82,7 +82,8 @@ func TestUnneededKeepsEveryMomentOfThePeriod(t *testing.T) {
 					describeFiles(c), describeFiles(kept))
 			}
 		}
-		if len(unneeded) > 0 && len(anchors) == 0 || c.Survey(testNow).CanRestoreEnd() && !kept.Survey(testNow).CanRestoreEnd() {
+		if len(unneeded) > 0 && len(anchors) == 0 ||
+			c.Survey(testNow).CanRestoreEnd() && !kept.Survey(testNow).CanRestoreEnd() {
 			t.Fatalf("pruning loses the newest state: files %q, kept %q", describeFiles(c), describeFiles(kept))
 		}
 	}

@@ -53,7 +53,8 @@ func TestArchivedBackupIsListedAndKept(t *testing.T) {
 	names := []string{NameOf(cluster, time.Unix(1, 0)), NameOf(cluster, time.Unix(2, 0))}
 	place := lockedBucket(t, names...)
 	list, err := Backups(t.Context(), place, cluster)
-	if err != nil || len(list) != 2 || list[0].ReadError == nil || !strings.Contains(list[0].ReadError.Error(), "archived") {
+	if err != nil || len(list) != 2 || list[0].ReadError == nil ||
+		!strings.Contains(list[0].ReadError.Error(), "archived") {
 		t.Errorf("Backups = %+v, %v; want two backups that are marked as archived", list, err)
 	}
 	if removed, err := Prune(t.Context(), place, cluster, 1, names[1]); err != nil || len(removed) > 0 {

@@ -191,7 +191,8 @@ func (s *Shelf) DiskBytes() int64 { return s.Stats().DiskBytes }
 // updateStats recomputes the statistics, and whether a save would free space or repair a pack.
 func (s *Shelf) updateStats() {
 	all, kept := s.savedPlan.sizes()
-	stats := Stats{Packs: len(s.savedPlan.usage), Copies: s.copies, KeptBytes: kept, LowOnSpace: s.pressure == highPressure}
+	stats := Stats{Packs: len(s.savedPlan.usage), Copies: s.copies, KeptBytes: kept,
+		LowOnSpace: s.pressure == highPressure}
 	stats.Files = int64(s.copies * len(s.retired))
 	s.hasGarbage.Store(s.isWasteful(all, kept) || s.isAuditDue())
 	s.needsRepair.Store(false)

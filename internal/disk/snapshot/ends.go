@@ -10,7 +10,7 @@ import (
 
 // ReadEnds returns the header and the digest of a snapshot file of the given size. It reads only the header and the
 // trailer, so it detects a truncated file but not damage in between. It returns the same errors as Load. If only the
-// trailer is invalid, Ends returns the header along with the error.
+// trailer is invalid, ReadEnds returns the header along with the error.
 func ReadEnds(file io.ReaderAt, size int64, name string) (Header, paxos.Digest, error) {
 	head := make([]byte, min(size, headerBytes))
 	if _, err := file.ReadAt(head, 0); err != nil && !errors.Is(err, io.EOF) {

@@ -14,7 +14,8 @@ func WithVersion(content []byte, version uint32) []byte {
 	return b
 }
 
-// WithValidChecksums returns content with all its checksums recomputed. Without that, a fuzzer would test only the checksums.
+// WithValidChecksums returns content with all its checksums recomputed. Without that, a fuzzer would test only the
+// checksums.
 func WithValidChecksums(content []byte) []byte {
 	b := bytes.Clone(content)
 	if len(b) < headerBytes {

@@ -245,7 +245,8 @@ func (k *Keeper) verifyFile(name string, slot paxos.Slot, decode bool) (w keptFi
 	return w, state, err
 }
 
-// firstDamage returns the error of reading a file from its beginning, which locates the damage better than Ends does.
+// firstDamage returns the error of reading a file from its beginning, which locates the damage better than ReadEnds
+// does.
 func firstDamage(file wal.File, path string) error {
 	_, err := readAll(file, path, nil, func() error { return nil })
 	return err

@@ -73,7 +73,7 @@ type ChecksummedFile struct {
 	path string
 }
 
-// NewChecksummedFile returns the Single at a path. It does not access the disk.
+// NewChecksummedFile returns the ChecksummedFile at a path. It does not access the disk.
 func NewChecksummedFile(fsys wal.FS, path string) ChecksummedFile { return ChecksummedFile{fsys, path} }
 
 // Exists reports whether the file was written.

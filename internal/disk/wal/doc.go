@@ -65,6 +65,6 @@
 //
 //	0                                              n           n+7            n+15      n+16
 //	+----------------------------------------------+-----------+--------------+---------+
-//	| Stored as indented JSON, ending in a newline | "crc32c " | 8 hex digits | newline |
+//	| StoredIdentity as indented JSON, ending in a newline | "crc32c " | 8 hex digits | newline |
 //	+----------------------------------------------+-----------+--------------+---------+
 package wal

@@ -30,10 +30,11 @@ func NoSpace(err error) bool {
 	return errors.Is(err, syscall.ENOSPC) || errors.Is(err, syscall.EDQUOT)
 }
 
-// spareName has the suffix of unfinished files, so that Restart removes it on a full disk.
+// spareName has the suffix of unfinished files, so that WriteIdentityAtStart removes it on a full disk.
 const spareName = "spare" + tempSuffix
 
-// KeepSpare writes a small file in dir, which Restart can remove when the disk is completely full. It ignores errors.
+// KeepSpare writes a small file in dir, which WriteIdentityAtStart can remove when the disk is completely full. It
+// ignores errors.
 func KeepSpare(fsys FS, dir string) {
 	name := filepath.Join(dir, spareName)
 	f, err := fsys.Create(name)
@@ -64,8 +65,8 @@ func Occupy(fsys FS, name string, size int64) error {
 
 const spareFileBytes = 64 << 10
 
-// WriteIdentityAtStart is like WriteIdentity, for a process that has just started. If the disk is full, Restart removes the spare
-// file and the unfinished files of earlier processes, and tries again.
+// WriteIdentityAtStart is like WriteIdentity, for a process that has just started. If the disk is full, it removes the
+// spare file and the unfinished files of earlier processes, and tries again.
 func WriteIdentityAtStart(fsys FS, dir string, s StoredIdentity) error {
 	err := WriteIdentity(fsys, dir, s)
 	if !NoSpace(err) {

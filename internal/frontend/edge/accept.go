@@ -97,8 +97,8 @@ func (p *Parts) Accept(ctx context.Context, l net.Listener, handle func(*Conn), 
 		if err != nil { // the handshake failed, or the peer sent nothing
 			return
 		}
-		peer := &Peer{Address: raw.RemoteAddr().String(), Names: c.Names, Secure: c.TLS != nil, connection: c.BudgetEntry,
-			link: &budget.Link{Cut: func() { _ = raw.Close() }}}
+		peer := &Peer{Address: raw.RemoteAddr().String(), Names: c.Names, Secure: c.TLS != nil,
+			connection: c.BudgetEntry, link: &budget.Link{Cut: func() { _ = raw.Close() }}}
 		handle(&Conn{Conn: c, Peer: peer, OnlyHTTP2: string(c.First) == preface &&
 			(c.TLS == nil || !c.TLS.OfferedHTTP1)})
 	})

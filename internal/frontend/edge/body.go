@@ -40,7 +40,7 @@ func (b *Body) MayBeLarge() bool {
 }
 
 // Read returns the whole body. The error is a *serve.Error: the body has more than limit bytes, does not arrive in
-// time, or gets no memory from the budget in time (flat.Patience).
+// time, or gets no memory from the budget in time (flat.RetryLimit).
 func (b *Body) Read(limit int64) ([]byte, error) {
 	if b.done {
 		return nil, nil

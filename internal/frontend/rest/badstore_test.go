@@ -295,7 +295,11 @@ func TestStoreAndLogHaveTheSameValueLimit(t *testing.T) {
 func TestMaintenanceCommandFromUserIsRefused(t *testing.T) {
 	t.Parallel()
 	w := newTestCluster(t)
-	for name, body := range map[string][]byte{"an expiry": kv.Encode(kv.Expire{ID: 1}), "a compaction": kv.Encode(kv.Compact{Revision: 1, Automatic: true}), "a put": kv.Append("x")} {
+	for name, body := range map[string][]byte{
+		"an expiry":    kv.Encode(kv.Expire{ID: 1}),
+		"a compaction": kv.Encode(kv.Compact{Revision: 1, Automatic: true}),
+		"a put":        kv.Append("x"),
+	} {
 		text := fmt.Sprintf(`{"commands":[{"session":"0000000000000000","sequence":"1","body":%q}]}`, base64.StdEncoding.EncodeToString(body))
 		r, b := w.proposer.call(t, http.MethodPost, "/propose", []byte(text))
 		wantProblem(t, name, r, b, http.StatusBadRequest, "without a session")

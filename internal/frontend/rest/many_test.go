@@ -314,7 +314,9 @@ func TestNDJSONStopsReadingWhileAnswersAreUnread(t *testing.T) {
 	if sent > 200000 {
 		t.Errorf("%d lines were taken, and no answer was read", sent)
 	}
-	testutil.Until(t, "no command is in flight", func() bool { return w.client.server.writes.Store().InflightBytes() == 0 })
+	testutil.Until(t, "no command is in flight", func() bool {
+		return w.client.server.writes.Store().InflightBytes() == 0
+	})
 	w.client.wantHealthy(t)
 }
 

@@ -8,7 +8,7 @@ import (
 const (
 	// batchSize is how many queued requests are always written at once, however many are in flight.
 	batchSize = 64
-	// The factor and the upper bound of Hold.
+	// The factor and the upper bound of BatchDelay.
 	holdPerRequest = 50 * time.Microsecond
 	maxHold        = 5 * time.Millisecond
 	// writeBytes is the most that must be written within wire.WriteLimit, so that a slow connection does not count as
@@ -18,9 +18,9 @@ const (
 	maxKeptBuffer = 1 << 20
 )
 
-// BatchDelay returns how long a request may be held back to wait for others, so that they share a write, a turn of the node's
-// loop and a disk sync. The time grows with the requests in flight, by about the processor time of one request. It does
-// not depend on the network: on a slow link, waiting for the earlier answers would cost a second round trip.
+// BatchDelay returns how long a request may be held back to wait for others, so that they share a write, a turn of the
+// node's loop and a disk sync. The time grows with the requests in flight, by about the processor time of one request.
+// It does not depend on the network: on a slow link, waiting for the earlier answers would cost a second round trip.
 func BatchDelay(inFlight int) time.Duration {
 	return min(time.Duration(inFlight)*holdPerRequest, maxHold)
 }

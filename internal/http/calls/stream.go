@@ -97,8 +97,8 @@ func (s *Stream) start() {
 	go s.monitor()
 }
 
-// Do sends a request and waits for its answer. If it returns an error, c.Left reports whether the request may have been
-// sent.
+// Do sends a request and waits for its answer. If it returns an error, c.MaybeSent reports whether the request may have
+// been sent.
 func (s *Stream) Do(ctx context.Context, c *Call, q Request) error {
 	c.MaybeSent, c.err = false, nil
 	units := min(1+int64(c.Bytes/unitBytes), s.window)

@@ -46,7 +46,7 @@ func (n *fakeNode) answer(id uint64) {
 
 type readCall struct{ Call }
 
-// Append implements Question.
+// Append implements Request.
 func (*readCall) Append(b []byte, id uint64) []byte {
 	return wire.AppendRead(b, wire.Read{ID: id}, "k")
 }

@@ -51,7 +51,8 @@ func (r *instance) raiseOldCluster(ctx context.Context) error {
 }
 
 // firstVersion returns the version to which an old cluster is raised. A cluster without data is new, and gets the
-// newest version that all its running nodes support. paxos.Reads is this node's newest, and hub.Reads has the peers'.
+// newest version that all its running nodes support. paxos.Reads is this node's newest, and hub.PeerVersions has the
+// peers'.
 func (r *instance) firstVersion(empty bool) paxos.Number {
 	if !empty {
 		return paxos.OldestVersion

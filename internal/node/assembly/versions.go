@@ -74,8 +74,8 @@ func (r *instance) raiseDisk(ctx context.Context, version paxos.Number) (err err
 }
 
 // readableVersions returns the newest version that each member, proposer and client service can read, or 0 for a node
-// that has no stream to this node. paxos.Reads is this node's own. The function opens the missing streams (Greet),
-// whose handshakes also tell the nodes the cluster's version.
+// that has no stream to this node. paxos.Reads is this node's own. The function opens the missing streams
+// (EnsureStream), whose handshakes also tell the nodes the cluster's version.
 func (r *instance) readableVersions() map[paxos.NodeID]paxos.Number {
 	c := cmp.Or(r.configuration(), r.settings.Seeds().Unformed())
 	found := slices.Concat(r.gossip.Of(paxos.ProposerRole), r.gossip.Of(paxos.ClientRole))

@@ -13,7 +13,8 @@ import (
 // checkAddresses fills in the addresses that default to other addresses, and validates all of them.
 func (s *Settings) checkAddresses() error {
 	for _, address := range []*string{&s.Listen, &s.GossipListen, &s.MetricsListen} {
-		*address = NormalizeAddress(*address, *address) // if an ambiguous IPv6 address is split wrongly, listening fails later
+		// If an ambiguous IPv6 address is split wrongly, listening fails later.
+		*address = NormalizeAddress(*address, *address)
 	}
 	s.Advertise = NormalizeAddress(s.Advertise, s.Listen)
 	host, port, err := HostPort("--listen", s.Listen)
@@ -113,9 +114,9 @@ func isIP(host string) bool {
 	return err == nil
 }
 
-// NormalizeAddress returns host:port with brackets around an IPv6 address, and around nothing else. It accepts an IPv6 host
-// without brackets, because a template such as $(POD_IP):6000 cannot know the address family. fd00::1:6000 is also a
-// valid address without a port, so it is split only if listen has the same port.
+// NormalizeAddress returns host:port with brackets around an IPv6 address, and around nothing else. It accepts an IPv6
+// host without brackets, because a template such as $(POD_IP):6000 cannot know the address family. fd00::1:6000 is also
+// a valid address without a port, so it is split only if listen has the same port.
 func NormalizeAddress(address, listen string) string {
 	if host, port, err := net.SplitHostPort(address); err == nil {
 		return net.JoinHostPort(host, port)

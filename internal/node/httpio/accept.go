@@ -42,8 +42,8 @@ func Prefers(c *gin.Context, preference string) bool {
 // protocolPrefix is the common prefix of x-paxos/1, x-paxos-commands/1 and x-paxos-reads/1.
 const protocolPrefix = "x-paxos"
 
-// RequestedStream returns the x-paxos protocol in a request's Upgrade header, or "". It ignores other protocols (RFC 9110,
-// section 7.8), because Java's client and curl --http2 offer HTTP/2 with every request.
+// RequestedStream returns the x-paxos protocol in a request's Upgrade header, or "". It ignores other protocols
+// (RFC 9110, section 7.8), because Java's client and curl --http2 offer HTTP/2 with every request.
 func RequestedStream(r *http.Request) string {
 	for _, line := range r.Header["Upgrade"] {
 		for name := range strings.SplitSeq(line, ",") {
@@ -56,8 +56,8 @@ func RequestedStream(r *http.Request) string {
 	return ""
 }
 
-// RequestsStream reports whether a request asks for an x-paxos stream of any version. If so, it removes all other protocols
-// from the Upgrade header.
+// RequestsStream reports whether a request asks for an x-paxos stream of any version. If so, it removes all other
+// protocols from the Upgrade header.
 func RequestsStream(c *gin.Context) bool {
 	name := RequestedStream(c.Request)
 	if name == "" {

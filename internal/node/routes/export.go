@@ -204,7 +204,8 @@ func (s *Server) putArchive(c *gin.Context) error {
 		return err
 	}
 	var recorded bool
-	if err := s.inspectWhileBusy(c.Request.Context(), func() { recorded = s.role.Archives.Record(report) }); err != nil {
+	record := func() { recorded = s.role.Archives.Record(report) }
+	if err := s.inspectWhileBusy(c.Request.Context(), record); err != nil {
 		return err
 	} else if !recorded {
 		return httpbase.NewProblem("too-many-archives", http.StatusConflict,

@@ -7,9 +7,9 @@ import (
 	"paxos/paxos"
 )
 
-// OutcomeError returns the error for a submitted command, or nil if the command is applied or still pending. settled.Fate
-// says what became of the command, and settled.Outcome.Verdict how the state machine treated it. key is the command's
-// idempotency key, or "".
+// OutcomeError returns the error for a submitted command, or nil if the command is applied or still pending.
+// settled.Fate says what became of the command, and settled.Outcome.Verdict how the state machine treated it. key is
+// the command's idempotency key, or "".
 func OutcomeError(settled *paxos.Settled, key string) *Error {
 	switch settled.Fate {
 	case paxos.FatePending:

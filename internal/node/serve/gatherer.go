@@ -19,7 +19,8 @@ const (
 
 // Gatherer collects requests until the loop's next turn, and then passes them to the loop as questions (messages that
 // the role answers). A slot, or a query to the acceptors, costs about the same for one request as for a hundred. So
-// while many requests are unanswered, a Gatherer holds new requests back until more have come, for calls.Hold at most.
+// while many requests are unanswered, a Gatherer holds new requests back until more have come, for calls.BatchDelay at
+// most.
 type Gatherer[T any] struct {
 	node *Node
 	// questions appends the loop's questions for a list of requests. It must call CountUnanswered for the requests,

@@ -18,8 +18,8 @@ const (
 	HeaderOtherLives = "Paxos-Other-Lives"
 )
 
-// LifeStore holds the lives of the acceptors' disks, as a process has seen them. The zero value is ready to use, and any
-// goroutine may use it.
+// LifeStore holds the lives of the acceptors' disks, as a process has seen them. The zero value is ready to use, and
+// any goroutine may use it.
 type LifeStore struct {
 	mu    sync.Mutex
 	lives paxos.Lives

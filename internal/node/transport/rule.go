@@ -10,8 +10,8 @@ import (
 	"paxos/paxos"
 )
 
-// AdoptRule adopts the cluster's TLS requirement (a tlsnet.Rule) from a peer's handshake. role is the role in the peer's
-// certificate; a peer without a certificate is ignored. Call AdoptRule before the stream carries any message.
+// AdoptRule adopts the cluster's TLS requirement (a tlsnet.Rule) from a peer's handshake. role is the role in the
+// peer's certificate; a peer without a certificate is ignored. Call AdoptRule before the stream carries any message.
 func (h *Hub) AdoptRule(peer paxos.NodeID, role paxos.RoleName, header http.Header) error {
 	text := header.Get(tlsnet.HeaderRule)
 	sameMachine := peer.Machine() != "" && peer.Machine() == h.self.Machine() // such a peer shares this node's policy

@@ -38,15 +38,15 @@ func (h *Hub) Version() paxos.Number {
 	return max(h.versions.cluster, paxos.FirstVersion)
 }
 
-// NewerVersionError returns a *paxos.NewerError once a dialled peer has reported a version that this node cannot read. Incoming
-// requests do not count, because anybody can send one.
+// NewerVersionError returns a *paxos.NewerError once a dialled peer has reported a version that this node cannot read.
+// Incoming requests do not count, because anybody can send one.
 func (h *Hub) NewerVersionError() error {
 	h.versions.mu.Lock()
 	defer h.versions.mu.Unlock()
 	return h.versions.newer
 }
 
-// checkAnswer calls CheckVersions on the response of a dialled peer, and records the error for Newer.
+// checkAnswer calls CheckVersions on the response of a dialled peer, and records the error for NewerVersionError.
 func (h *Hub) checkAnswer(peer paxos.NodeID, header http.Header) error {
 	err := h.CheckVersions(peer, header)
 	if errors.As(err, new(*paxos.NewerError)) {
@@ -57,8 +57,8 @@ func (h *Hub) checkAnswer(peer paxos.NodeID, header http.Header) error {
 	return err
 }
 
-// PeerVersions returns, for each peer with an open stream, the newest cluster version that the peer can read. It omits other
-// nodes, because a node that is down may come back with any release.
+// PeerVersions returns, for each peer with an open stream, the newest cluster version that the peer can read. It omits
+// other nodes, because a node that is down may come back with any release.
 func (h *Hub) PeerVersions() map[paxos.NodeID]paxos.Number {
 	open := map[paxos.NodeID]paxos.Number{}
 	for _, id := range h.Streams() {

@@ -41,10 +41,10 @@ func TestStreamIsRefusedUnlessBothSidesReadTheVersion(t *testing.T) {
 		t.Errorf("a node of a newer release: %v, version %d", err, h.Version())
 	}
 	if err := h.NewerVersionError(); err != nil {
-		t.Errorf("an incoming request makes Newer fail: %v", err)
+		t.Errorf("an incoming request makes NewerVersionError fail: %v", err)
 	}
 	if got := h.PeerVersions(); len(got) != 0 {
-		t.Errorf("without streams, Reads returns %v", got)
+		t.Errorf("without streams, PeerVersions returns %v", got)
 	}
 }
 

@@ -15,7 +15,7 @@ type Update struct {
 	Skipped   map[paxos.NodeID]map[string]int `json:"skipped,omitempty"`
 	Diagnosis *diagnose.Explanation           `json:"diagnosis,omitempty"`
 	Samples   []Sample                        `json:"samples,omitempty"`
-	// Deployment is the result of Source.Place.
+	// Deployment is the result of Source.Deployment.
 	Deployment any `json:"place,omitempty"`
 }
 

@@ -114,7 +114,7 @@ type Step struct {
 
 // Moment is the cluster before the events of a step: the nodes' states at some time, and the events since then.
 type Moment struct {
-	// In Nodes, Away and Held have their values at the time of the step, because no event reports their changes.
+	// In Nodes, Unreachable and Held have their values at the time of the step, because no event reports their changes.
 	Nodes  []observe.Node `json:"nodes"`
 	Events []client.Event `json:"events"`
 	Quorum int            `json:"quorum"`

@@ -46,11 +46,13 @@ type ownState struct {
 	tenures  tenures       // who leads each task
 }
 
-// Successor returns the first state of a new cluster that continues from s (see rsm.State.Succeed). Its terms exceed
-// any that the old cluster may have issued after s, because programs use terms as fencing tokens outside the cluster.
+// Successor returns the first state of a new cluster that continues from s (see rsm.State.BeginNewCluster). Its terms
+// exceed any that the old cluster may have issued after s, because programs use terms as fencing tokens outside the
+// cluster.
 func (s *State) Successor(now uint64) *State {
 	next := *s
-	if next.BeginNewCluster(now); s.Version() >= paxos.TasksVersion { // the previous release may have begun this restore
+	// The previous release may have begun this restore.
+	if next.BeginNewCluster(now); s.Version() >= paxos.TasksVersion {
 		next.tenures = tenures{{Term: rsm.SkipTo(s.tenures.lastTerm(), now)}}
 	}
 	return &next

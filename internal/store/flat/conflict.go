@@ -15,7 +15,7 @@ var ErrConflict = errors.New("other writers keep changing these keys; nothing wa
 // maxConflictPause bounds the pause between two attempts, which grows by a millisecond with each.
 const maxConflictPause = 50 * time.Millisecond
 
-// RetryConflicts repeats attempt while it returns ErrConflict, for at most Patience.
+// RetryConflicts repeats attempt while it returns ErrConflict, for at most RetryLimit.
 func RetryConflicts(ctx context.Context, attempt func() error) error {
 	end := time.Now().Add(RetryLimit)
 	for pause := time.Millisecond; ; pause = min(pause+time.Millisecond, maxConflictPause) {

@@ -105,7 +105,7 @@ func CodeOf(err error) serve.Code {
 	return ""
 }
 
-// retryTimeout returns how long a call is retried. It rounds up to a multiple of Patience, at most serve.MaxTimeout,
+// retryTimeout returns how long a call is retried. It rounds up to a multiple of RetryLimit, at most serve.MaxTimeout,
 // because only puts with the same timeout can be bundled. The context ends the call earlier.
 func retryTimeout(ctx context.Context) time.Duration {
 	deadline, has := ctx.Deadline()

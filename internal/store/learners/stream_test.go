@@ -50,7 +50,7 @@ func TestUnansweredReadTimesOut(t *testing.T) {
 	}
 }
 
-// singleBook is a Book that returns the same invalid address for every node.
+// singleBook is an AddressBook that returns the same invalid address for every node.
 type singleBook struct{ changed chan struct{} }
 
 func (singleBook) Addresses(paxos.NodeID) []string { return []string{"nobody"} }

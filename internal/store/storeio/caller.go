@@ -75,7 +75,7 @@ func setCaller(c *gin.Context, identified caller) {
 	*c.Request = *c.Request.WithContext(context.WithValue(c.Request.Context(), callerKey{}, &identified))
 }
 
-// RetryableLoginError handles a request whose login was refused. If that login may be out of date, RetryableLoginError drops it from the
+// RetryableLoginError handles a request whose login was refused. If that login may be out of date, it drops it from the
 // cache and returns store.LoginEnded, which invites a retry. It returns nil if a retry cannot help.
 func RetryableLoginError(c *gin.Context) error {
 	identified, found := c.Request.Context().Value(callerKey{}).(*caller)

@@ -53,8 +53,8 @@ type Participants struct {
 // Dispute describes a slot at which at most half of the learners share this learner's digest.
 type Dispute struct {
 	Own paxos.StateIs
-	// If more than half of the learners share a digest, Right is that digest and Same is their number. Otherwise Same
-	// is 0.
+	// If more than half of the learners share a digest, Majority is that digest and MajoritySize is their number.
+	// Otherwise MajoritySize is 0.
 	Majority     paxos.Digest
 	MajoritySize int
 	// States is the number of different digests, and IsComplete says that all learners have reported.

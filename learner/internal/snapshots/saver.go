@@ -118,9 +118,9 @@ func (s *Saver) Queue(m paxos.SaveSnapshot) {
 	s.forced, s.interim, s.queued = false, false, &m
 }
 
-// RequestFreeze is like Queue, for a machine that may be unable to apply while a frozen (immutable) view of its state is open.
-// The caller freezes the state later, when TakeFreezeRequest reports that the keeper can write it at once, and passes it to
-// Supply.
+// RequestFreeze is like Queue, for a machine that may be unable to apply while a frozen (immutable) view of its state
+// is open. The caller freezes the state later, when TakeFreezeRequest reports that the keeper can write it at once, and
+// passes it to QueueFrozen.
 func (s *Saver) RequestFreeze() { s.forced, s.interim, s.wanted = false, false, true }
 
 // IsInterimDue reports whether slots below the applied watermark next have been unsaved for after ticks, and no
@@ -132,10 +132,10 @@ func (s *Saver) IsInterimDue(next paxos.Slot, after, now int) bool {
 	return now-s.coveredAt >= after && s.saving == 0 && s.queued == nil && !s.wanted && !s.HasFailed()
 }
 
-// RequestInterim is Want for an interim snapshot. A regular one that becomes due meanwhile takes its place.
+// RequestInterim is RequestFreeze for an interim snapshot. A regular one that becomes due meanwhile takes its place.
 func (s *Saver) RequestInterim() { s.interim, s.wanted = true, true }
 
-// TakeFreezeRequest reports whether to freeze the state now. See Want.
+// TakeFreezeRequest reports whether to freeze the state now. See RequestFreeze.
 func (s *Saver) TakeFreezeRequest(c *paxos.Configuration, now int) bool {
 	if !s.wanted || now < s.wantedAt || s.awaitsTurn(c, now) {
 		return false

@@ -91,7 +91,8 @@ func newTestPool(t *testing.T, s *fakeStore, op Op) *UserPool {
 	t.Helper()
 	s.keys = map[string]string{}
 	s.batches = true
-	c, err := NewUserPool(Spec{Op: op, Users: 4, Size: 100, Keys: 100, Interval: 10 * time.Millisecond, Intervals: 2, Sample: 1000}, s)
+	c, err := NewUserPool(Spec{Op: op, Users: 4, Size: 100, Keys: 100, Interval: 10 * time.Millisecond,
+		Intervals: 2, Sample: 1000}, s)
 	if err != nil {
 		t.Fatal(err)
 	}

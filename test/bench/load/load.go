@@ -57,8 +57,8 @@ type Spec struct {
 	RetryFor time.Duration
 	// OnAck, if not nil, is called with the time of each acknowledgement, from any goroutine.
 	OnAck func(at time.Time)
-	// PreemptServers lets a user that has received a response preempt the servers, whose processors it shares. Otherwise
-	// users run under SCHED_BATCH.
+	// PreemptServers lets a user that has received a response preempt the servers, whose processors it shares.
+	// Otherwise users run under SCHED_BATCH.
 	PreemptServers bool
 	// Sample is the maximum number of keys that are read back afterwards.
 	Sample int

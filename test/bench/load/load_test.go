@@ -110,14 +110,18 @@ func TestErrorsAreCountedByKind(t *testing.T) {
 // The counted time is the measured part of a load: here, the two intervals after the warm-up.
 func TestLoadCountsOnlyOperationsThatEndInTheCountedTime(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		c, err := NewUserPool(Spec{Op: Put, Users: 3, Size: 100, Keys: 10, Warmup: time.Second, Interval: 2 * time.Second, Intervals: 2, Sample: 10},
+		c, err := NewUserPool(Spec{Op: Put, Users: 3, Size: 100, Keys: 10, Warmup: time.Second,
+			Interval: 2 * time.Second, Intervals: 2, Sample: 10},
 			&fakeStore{keys: map[string]string{}, latency: 150 * time.Millisecond})
 		if err != nil {
 			t.Fatal(err)
 		}
 		var began, ended time.Duration
 		start := time.Now()
-		o, err := c.Run(t.Context(), Hooks{Begin: func() error { began = time.Since(start); return nil }, End: func() error { ended = time.Since(start); return nil }})
+		o, err := c.Run(t.Context(), Hooks{
+			Begin: func() error { began = time.Since(start); return nil },
+			End:   func() error { ended = time.Since(start); return nil },
+		})
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -189,7 +193,8 @@ func TestWrongValueIsDetectedDuringWarmUp(t *testing.T) {
 func TestPacedLoadIncludesQueueingInLatency(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		run := func(users int) Outcome {
-			c, err := NewUserPool(Spec{Op: Put, Users: users, Size: 100, Keys: 10, Interval: 10 * time.Second, Intervals: 1, Sample: 10, Rate: 10},
+			c, err := NewUserPool(Spec{Op: Put, Users: users, Size: 100, Keys: 10, Interval: 10 * time.Second,
+				Intervals: 1, Sample: 10, Rate: 10},
 				&fakeStore{keys: map[string]string{}, latency: 200 * time.Millisecond})
 			if err != nil {
 				t.Fatal(err)
@@ -224,8 +229,8 @@ func TestLoadEndsWithItsContext(t *testing.T) {
 func TestLoadRunsUntilItHasDoneEnough(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		for ops, want := range map[int64]int{0: 2, 50: 2, 80: 3, 1000: 4} {
-			c, err := NewUserPool(Spec{Op: Put, Users: 3, Size: 100, Keys: 10, Interval: time.Second, Intervals: 2, Ops: ops, Sample: 10},
-				&fakeStore{keys: map[string]string{}, latency: 99 * time.Millisecond})
+			c, err := NewUserPool(Spec{Op: Put, Users: 3, Size: 100, Keys: 10, Interval: time.Second, Intervals: 2,
+				Ops: ops, Sample: 10}, &fakeStore{keys: map[string]string{}, latency: 99 * time.Millisecond})
 			if err != nil {
 				t.Fatal(err)
 			}

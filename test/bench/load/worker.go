@@ -82,7 +82,7 @@ func (w *worker) run(ctx context.Context, stop *atomic.Bool) {
 	}
 }
 
-// operateWithRetries retries an operation for up to Spec.Patience. A user whose server has died tries the next server.
+// operateWithRetries retries an operation for up to Spec.RetryFor. A user whose server has died tries the next server.
 func (w *worker) operateWithRetries(ctx context.Context) (int, error) {
 	if w.pool.spec.RetryFor == 0 {
 		return w.operate(ctx)
@@ -192,8 +192,8 @@ func (w *worker) getAndVerify(ctx context.Context, user system.User, n int) erro
 	case !ok:
 		return fmt.Errorf("%w: %s has a value that was never sent: %.60q", ErrWrongValue, w.keys[n].name, value)
 	case seq > w.keys[n].sent, seq < minSeq:
-		return fmt.Errorf("%w: %s has the value %d; %d was acknowledged last, %d sent last", ErrWrongValue, w.keys[n].name,
-			seq, minSeq, w.keys[n].sent)
+		return fmt.Errorf("%w: %s has the value %d; %d was acknowledged last, %d sent last", ErrWrongValue,
+			w.keys[n].name, seq, minSeq, w.keys[n].sent)
 	}
 	return nil
 }
@@ -235,7 +235,8 @@ func (w *worker) retry(ctx context.Context, do func(context.Context) error) erro
 		tryCtx, cancel := context.WithTimeout(ctx, attemptTimeout)
 		err := do(tryCtx)
 		cancel()
-		if err == nil || errors.Is(err, system.ErrUnsupported) || errors.Is(err, ErrWrongValue) || time.Now().After(until) {
+		if err == nil || errors.Is(err, system.ErrUnsupported) || errors.Is(err, ErrWrongValue) ||
+			time.Now().After(until) {
 			return err
 		}
 		if Wait(ctx, 50*time.Millisecond) != nil {

@@ -91,7 +91,7 @@ const (
 	P999    Figure = "p99.9, ms"
 	Slowest Figure = "slowest, ms"
 
-	// The figures of a large store are in Result.More.
+	// The figures of a large store are in Result.Extra.
 	FillCPU     Figure = "fill, s"
 	FillWritten Figure = "written, MiB"
 	Anonymous   Figure = "anonymous, MiB"
@@ -102,11 +102,11 @@ const (
 	LeaseCPU    Figure = "leases, s of CPU"
 	Start       Figure = "start, s"
 
-	// The figures of the overload benchmarks are in Result.More.
+	// The figures of the overload benchmarks are in Result.Extra.
 	SmallP99 Figure = "small p99, ms"
 	CatchUp  Figure = "catch-up, s"
 
-	// The figures of the archive benchmarks are in Result.More.
+	// The figures of the archive benchmarks are in Result.Extra.
 	Replay       Figure = "replay, % of the writes' time"
 	FollowerPeak Figure = "follower, MiB at most"
 )

@@ -40,7 +40,8 @@ func TestRatiosAreComputedPerPair(t *testing.T) {
 		}
 		return p
 	}
-	c := Comparison{Row: Row{Figure: Rate, Bound: 2, Stretch: 4}, Pairs: []Pair{pair(10, 1, 5), pair(100, 20, 10), pair(30, 30, 2)}}
+	c := Comparison{Row: Row{Figure: Rate, Bound: 2, Stretch: 4},
+		Pairs: []Pair{pair(10, 1, 5), pair(100, 20, 10), pair(30, 30, 2)}}
 	if got := c.Ratios(); len(got) != 3 || got[0] != 2 || got[1] != 5 || got[2] != 1 {
 		t.Errorf("ratios of the rates = %v, want [2 5 1]", got)
 	}
@@ -110,7 +111,8 @@ func TestPageBlocksAreRegenerated(t *testing.T) {
 		Machine: Machine{Cores: 2, Memory: "8 GiB", Disk: "ext4", Kernel: "linux", Go: "go1"}}
 	etcd := []Result{newResult("etcd", 10000, 1)}
 	list := []Comparison{
-		{Row: Row{Name: "puts", Description: "puts of all", Ours: newResult("paxos", 0, 0).Cell, Figure: Rate, Bound: 3},
+		{Row: Row{Name: "puts", Description: "puts of all", Ours: newResult("paxos", 0, 0).Cell,
+			Figure: Rate, Bound: 3},
 			Source: source,
 			Pairs: []Pair{{Ours: newResult("paxos", 31000, 1), Peers: etcd},
 				{Ours: newResult("paxos", 29000, 1), Peers: etcd}}},

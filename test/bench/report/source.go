@@ -33,8 +33,8 @@ type Machine struct {
 	Kernel string `json:"kernel"`
 	Go     string `json:"go"`
 	Disk   string `json:"file_system"`
-	// SyscallCost is the cost of a system call, which may be ten times higher in a virtual machine. It matters most for many
-	// small requests.
+	// SyscallCost is the cost of a system call, which may be ten times higher in a virtual machine. It matters most for
+	// many small requests.
 	SyscallCost string `json:"system_call,omitempty"`
 }
 

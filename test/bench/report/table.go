@@ -175,7 +175,8 @@ func (s Summary) columnValues() []string {
 		formatMedian(func(r Result) float64 { return r.Rate }),
 		formatMedian(func(r Result) float64 { return r.P50 }), formatMedian(func(r Result) float64 { return r.P99 }),
 		formatMedian(func(r Result) float64 { return r.P999 }),
-		formatMedian(func(r Result) float64 { return r.CPU }), formatMedian(func(r Result) float64 { return r.BenchCPU }),
+		formatMedian(func(r Result) float64 { return r.CPU }),
+		formatMedian(func(r Result) float64 { return r.BenchCPU }),
 		formatMedian(func(r Result) float64 { return r.Written }),
 		formatMedian(func(r Result) float64 { return float64(r.Memory) / mib }),
 		formatMedian(func(r Result) float64 { return float64(r.Peak) / mib }), figures.Grouped(errors), runs}

@@ -141,7 +141,8 @@ func failureReasons(list []report.Comparison) (reasons []string) {
 	for _, c := range list {
 		for _, p := range c.Pairs {
 			for _, r := range append([]report.Result{p.Ours}, p.Peers...) {
-				if r.Failure != "" && r.Failure != leftOut && !slices.Contains(reasons, r.Cell.String()+": "+r.Failure) {
+				if r.Failure != "" && r.Failure != leftOut &&
+					!slices.Contains(reasons, r.Cell.String()+": "+r.Failure) {
 					reasons = append(reasons, r.Cell.String()+": "+r.Failure)
 				}
 			}

@@ -14,8 +14,8 @@ import (
 	"paxos/test/support/testutil"
 )
 
-// CourseLessons describes a cluster on which to run lessons 4 and 5 of docs/guides/course.md: a round of Paxos by hand, and a
-// duel of proposers.
+// CourseLessons describes a cluster on which to run lessons 4 and 5 of docs/guides/course.md: a round of Paxos by hand,
+// and a duel of proposers.
 type CourseLessons struct {
 	Root    string                            // the top of the repository
 	Nodes   map[paxos.RoleName][]paxos.NodeID // these replace the guide's nodes, in order

@@ -12,8 +12,8 @@ import (
 	"paxos/paxos"
 )
 
-// ManualProposer sends Paxos messages by hand, under the proposer name "me", as a reader of docs/guides/course.md does. It
-// records the acknowledged writes and the accepted values, to check that the messages do no damage.
+// ManualProposer sends Paxos messages by hand, under the proposer name "me", as a reader of docs/guides/course.md does.
+// It records the acknowledged writes and the accepted values, to check that the messages do no damage.
 type ManualProposer struct {
 	api       *API
 	header    paxos.Envelope // an acceptor's reply, for its cluster and configuration

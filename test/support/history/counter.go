@@ -11,9 +11,9 @@ type Increment struct {
 	Value      int64 // the counter's value right after the increment
 }
 
-// JudgeIncrements checks the increments of a counter that began at 0 and is now at last, and returns the violations. unknown
-// is the number of further increments whose outcome is unknown. Each result shows the counter's value, so no search is
-// needed: all results must differ, and an increment that began after another ended must get a higher value.
+// JudgeIncrements checks the increments of a counter that began at 0 and is now at last, and returns the violations.
+// unknown is the number of further increments whose outcome is unknown. Each result shows the counter's value, so no
+// search is needed: all results must differ, and an increment that began after another ended must get a higher value.
 func JudgeIncrements(sums []Increment, unknown int, last int64) []string {
 	var violations []string
 	seen := map[int64]bool{}

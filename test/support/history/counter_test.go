@@ -10,7 +10,8 @@ import (
 func TestCounterJudgeDetectsInvalidIncrements(t *testing.T) {
 	zero := time.Now()
 	inc := func(begun, end int, value int64) Increment {
-		return Increment{zero.Add(time.Duration(begun) * time.Second), zero.Add(time.Duration(end) * time.Second), value}
+		return Increment{zero.Add(time.Duration(begun) * time.Second),
+			zero.Add(time.Duration(end) * time.Second), value}
 	}
 	for name, x := range map[string]struct {
 		sums      []Increment

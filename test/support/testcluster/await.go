@@ -19,7 +19,7 @@ func OneOfEach() map[paxos.RoleName]int {
 	}
 }
 
-// Until fails the test unless a condition holds within Bound.
+// Until fails the test unless a condition holds within SettleTime.
 func (c *Cluster) Until(what string, condition func() bool) {
 	c.t.Helper()
 	c.Within(SettleTime, fmt.Sprintf("%q", what), func() error {
@@ -30,7 +30,7 @@ func (c *Cluster) Until(what string, condition func() bool) {
 	})
 }
 
-// AwaitLog fails the test unless the host's log contains text within Bound.
+// AwaitLog fails the test unless the host's log contains text within SettleTime.
 func (h *Host) AwaitLog(text string) {
 	h.cluster.t.Helper()
 	h.cluster.Until(h.Name+" logs "+text, func() bool { return strings.Contains(h.Log(), text) })

@@ -61,7 +61,8 @@ func (h *Host) Dir(role paxos.RoleName) string {
 // CopyDisk returns a copy of the host's disk as it is now. The host may be running.
 func (h *Host) CopyDisk() *memfs.Disk { return h.Disk.Clone() }
 
-// ReplaceDisk replaces the directories of these roles, or else the whole disk, with those of a copy. The host must be down.
+// ReplaceDisk replaces the directories of these roles, or else the whole disk, with those of a copy. The host must be
+// down.
 func (h *Host) ReplaceDisk(copied *memfs.Disk, roles ...paxos.RoleName) {
 	h.cluster.Logf("put another disk into %s %v", h, roles)
 	if h.Running() {

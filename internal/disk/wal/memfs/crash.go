@@ -204,8 +204,8 @@ func (d *Disk) Used() (bytes int64) {
 	return bytes
 }
 
-// CopyDirFrom durably replaces a directory with a copy of the same directory on another disk. If the other disk lacks the
-// directory, Graft removes it.
+// CopyDirFrom durably replaces a directory with a copy of the same directory on another disk. If the other disk lacks
+// the directory, CopyDirFrom removes it.
 func (d *Disk) CopyDirFrom(name string, from *Disk) error {
 	copied, missing := from.Clone().walk(name)
 	d.mu.Lock()

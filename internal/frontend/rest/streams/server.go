@@ -27,7 +27,8 @@ type Options struct {
 	// the server stops reading the stream. Bytes may be 0, for no bound.
 	Window, Bytes int
 	KeepsContent  bool // the content of a request stays valid after Handler.Take returns
-	// EndsOnStop ends streams as soon as the node stops, without their pending answers. The peer then asks another node.
+	// EndsOnStop ends streams as soon as the node stops, without their pending answers. The peer then asks another
+	// node.
 	EndsOnStop bool
 	// Handle makes the handler of a new stream.
 	Handle func(*Stream) Handler

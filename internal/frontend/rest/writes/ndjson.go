@@ -109,7 +109,8 @@ func (s *Server) postLines(c *gin.Context, timeout time.Duration) error {
 		in: jsonlines.Reader{In: bufio.NewReaderSize(body, 16<<10),
 			MaxBytes: int(s.JSONBytes()),
 			Noun:     "command", Sized: c.Request.ContentLength >= 0},
-		answered: make(chan struct{}, 1), queue: make(chan pendingLine, store.MaxChargePerRequest), writerCtx: writerCtx}
+		answered: make(chan struct{}, 1), queue: make(chan pendingLine, store.MaxChargePerRequest),
+		writerCtx: writerCtx}
 	// A stopping node reads no more lines, and answers those that it has read.
 	defer context.AfterFunc(s.Life, r.stopReading)()
 	c.Header("Content-Type", ndjson)
@@ -292,8 +293,8 @@ func (r *ndjsonRequest) write(w gin.ResponseWriter) bool {
 			case <-pending.done:
 			case <-timer.C:
 				// The loop is stuck, and may still write to the command.
-				pending.pendingCommand = &pendingCommand{Pending: r.server.store.TimedOut(pending.Key), line: pending.line,
-					lineKey: pending.lineKey}
+				pending.pendingCommand = &pendingCommand{Pending: r.server.store.TimedOut(pending.Key),
+					line: pending.line, lineKey: pending.lineKey}
 			case <-r.writerCtx.Done():
 				return false
 			}

@@ -34,8 +34,8 @@ type Large struct {
 	client   *clientv3.Client
 	size     int           // bytes of a value
 	replaced []atomic.Bool // for each key, whether Replace has written it
-	// ShouldRetry, if not nil, reports whether a write that failed with this error is retried. Fill ignores it and retries
-	// every error.
+	// ShouldRetry, if not nil, reports whether a write that failed with this error is retried. Fill ignores it and
+	// retries every error.
 	ShouldRetry func(error) bool
 	// Retries counts the writes that failed and were sent again.
 	Retries atomic.Int64
@@ -89,13 +89,14 @@ func IsStalled(err error) bool {
 		errors.Is(err, rpctypes.ErrTooManyRequests)
 }
 
-// retryIfStalled retries a write for up to a minute while l.Repeats accepts its error. The write must be safe to apply
-// twice.
+// retryIfStalled retries a write for up to a minute while l.ShouldRetry accepts its error. The write must be safe to
+// apply twice.
 func retryIfStalled[T any](ctx context.Context, l *Large, write func() (T, error)) (T, error) {
 	const pause = 500 * time.Millisecond
 	for begun := time.Now(); ; l.Retries.Add(1) {
 		done, err := write()
-		if l.ShouldRetry == nil || !l.ShouldRetry(err) || time.Since(begun) > time.Minute || load.Wait(ctx, pause) != nil {
+		if l.ShouldRetry == nil || !l.ShouldRetry(err) || time.Since(begun) > time.Minute ||
+			load.Wait(ctx, pause) != nil {
 			return done, err
 		}
 	}
@@ -257,8 +258,8 @@ func (l *Large) BackUp(ctx context.Context) error {
 	return errors.Join(err, got.Snapshot.Close())
 }
 
-// DeleteMostKeys deletes three quarters of the namespaces, one after another, and compacts the history. Keys that were written
-// together are in different namespaces, so every file of values then holds mostly garbage.
+// DeleteMostKeys deletes three quarters of the namespaces, one after another, and compacts the history. Keys that were
+// written together are in different namespaces, so every file of values then holds mostly garbage.
 func (l *Large) DeleteMostKeys(ctx context.Context) error {
 	var revision int64
 	for namespace := range 750 {

@@ -38,7 +38,7 @@ type Program struct {
 
 // Group runs the members of one cluster, each as a process.
 type Group struct {
-	// ReadyTimeout and Grace are used instead of the constants if they are not 0.
+	// ReadyTimeout and StopGrace are used instead of the constants if they are not 0.
 	ReadyTimeout, StopGrace time.Duration
 
 	mu      sync.Mutex
@@ -108,8 +108,8 @@ func (g *Group) Processes() []int {
 	return ids
 }
 
-// KillOrPause kills the named member and waits for its exit. If silently is set, it instead pauses the member until Stop. It
-// returns the process id.
+// KillOrPause kills the named member and waits for its exit. If silently is set, it instead pauses the member until
+// Stop. It returns the process id.
 func (g *Group) KillOrPause(name string, silently bool) (int, error) {
 	g.mu.Lock()
 	i := slices.IndexFunc(g.running, func(m *member) bool { return m.Name == name })
@@ -194,8 +194,8 @@ func (g *Group) Stop() error {
 	return errors.Join(problems...)
 }
 
-// WaitFor calls try until it succeeds, a member has exited, or Ready has passed. The error quotes the ends of the
-// members' logs.
+// WaitFor calls try until it succeeds, a member has exited, or ReadyTimeout has passed. The error quotes the ends of
+// the members' logs.
 func (g *Group) WaitFor(ctx context.Context, what string, try func(context.Context) error) error {
 	ctx, cancel := context.WithTimeout(ctx, cmp.Or(g.ReadyTimeout, DefaultReadyTimeout))
 	defer cancel()
