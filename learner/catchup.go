@@ -11,8 +11,8 @@ const maxBackoff = 8
 // slots: as chosen entries from another learner, or as votes from the acceptors. It asks all acceptors for digests, but
 // only one node at a time for values, so that each value crosses the network once.
 type catchUp struct {
-	links    paxos.Links
-	interval int // Config.PullTicks
+	links    paxos.Links // tells how busy the connection to each node is
+	interval int         // Config.PullTicks
 
 	stalledTicks int  // ticks since the last slot was applied
 	behindTicks  int  // ticks in that time during which the next slot was known to exist

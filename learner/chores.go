@@ -20,7 +20,7 @@ const (
 
 // chores estimates the log time, and keeps a chore from being proposed too often.
 type chores struct {
-	tickMillis uint64
+	tickMillis uint64 // Config.TickMillis
 
 	time  paxos.LogTime // the latest log time
 	since int           // the tick at which it was first seen
@@ -57,10 +57,11 @@ func (c *chores) admit(chore paxos.Sequence, now int) bool {
 	return true
 }
 
-// newChore derives the sequence number from the body, so that the leader can drop another learner's duplicate.
+// newChore derives the sequence number from the body, so that the leader can drop another learner's duplicate. All
+// slots below admitted must be chosen already (see paxos.Command).
 func newChore(body []byte, admitted paxos.Slot) paxos.Command {
 	digest := sha256.Sum256(body)
-	sequence := paxos.Sequence(binary.BigEndian.Uint64(digest[:8]) | 1)
+	sequence := paxos.Sequence(binary.BigEndian.Uint64(digest[:8]) | 1) // never 0
 	return paxos.Command{Sequence: sequence, Admitted: admitted, Body: body}
 }
 

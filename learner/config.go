@@ -20,12 +20,12 @@ type Machine interface {
 
 // Config holds a learner's settings, grouped by the part that uses them.
 type Config struct {
-	Node      paxos.NodeID
-	Seeds     paxos.Seeds
-	BeatTicks int // interval for telling client services how far the log is applied
-	PageBytes int // size limit for the values in a Chosen message, and for the results in a Notify message
-	Links     paxos.Links
-	Counting  paxos.Counting
+	Node      paxos.NodeID   // this learner's id
+	Seeds     paxos.Seeds    // the initial acceptors and learners, from the settings
+	BeatTicks int            // interval for telling client services how far the log is applied
+	PageBytes int            // size limit for the values in a Chosen message, and for the results in a Notify message
+	Links     paxos.Links    // tells how busy the connection to each node is; may be nil
+	Counting  paxos.Counting // counts the commands in a bundle, for metrics; may be nil
 
 	// Catching up.
 
@@ -40,7 +40,7 @@ type Config struct {
 	// Question is 63 random bits. It is the starting number for read queries, so that the learner ignores replies
 	// meant for another process with the same node id.
 	Question paxos.Number
-	// Eras, if set, returns which leader wrote which run of slots in the machine's state (see paxos.History).
+	// Eras, if set, returns which leader wrote which run of the applied slots (see paxos.History).
 	Eras func() []paxos.Era
 
 	// Snapshots.
@@ -54,11 +54,11 @@ type Config struct {
 	// InterimTicks, if set, returns how long an applied slot may stay unsaved before an interim snapshot is taken.
 	InterimTicks func() int
 	// Checkpoint, if set, returns a slot and a digest of the state after it, or zero. Learners then compare these, and
-	// not the digests of their snapshots. It is for a machine whose equal states may write different bytes.
+	// not the digests of their snapshots. It is for a state machine whose equal states may write different bytes.
 	Checkpoint func() paxos.StateIs
-	// FreezePartial, if set, replaces Machine.Freeze for this learner's own snapshots. It omits the data that the
+	// FreezePartial, if set, replaces Machine.Freeze for this learner's own snapshots. It omits the data that the state
 	// machine keeps on a disk of its own, so other learners get a separate, complete copy (see snapshots.Offer). It
-	// needs Checkpoint and Replaying. Replaying reports whether the machine's own disk is ahead of the applied slots.
+	// needs Checkpoint and Replaying. Replaying reports whether that disk is ahead of the applied slots.
 	FreezePartial func() paxos.State
 	Replaying     func() bool
 
@@ -91,8 +91,8 @@ type Config struct {
 	// Cluster is the cluster recorded on the disk, if any. Left is true if the learner has left it.
 	Cluster paxos.ClusterID
 	Left    bool
-	// Members returns the members in the machine's state. Encode encodes a paxos.Configure or paxos.Hold.
-	// Both are nil if the members never change.
+	// Members returns the members in the applied state. Encode encodes a paxos.Configure or paxos.Hold. Both are nil if
+	// the members never change.
 	Members func() paxos.Members
 	Encode  func(command any) []byte
 	// WantsMembers reports whether the first configuration should be written to the log.
@@ -103,7 +103,8 @@ type Config struct {
 
 func (c *Config) isOnDisk() bool { return c.OnDisk != nil && c.OnDisk() }
 
-// spareBytes returns the value of paxos.Kept.Spare.
+// spareBytes returns how many bytes of extra log the acceptors should keep for slow learners. Only a state that is
+// costly to fetch needs any.
 func (c *Config) spareBytes() paxos.Number {
 	if c.isOnDisk() || c.FreezePartial != nil {
 		return c.SpareBytes
@@ -111,7 +112,7 @@ func (c *Config) spareBytes() paxos.Number {
 	return 0
 }
 
-// appliedMembers returns the members in the machine's state, which may be older than those that the learner knows.
+// appliedMembers returns the members in the applied state, which may be older than those that the learner knows.
 func (c *Config) appliedMembers() paxos.Members {
 	if c.Members == nil {
 		return paxos.Members{}

@@ -19,7 +19,7 @@ const (
 
 func (l *Learner) handleLearn(from paxos.NodeID, m paxos.Learn) {
 	if l.checkVoter(from, m.Store, m.Life) {
-		l.vouching.sawLeader = true
+		l.vouching.sawLeader = true // new votes prove that a leader is writing
 		l.countAll(paxos.StoreOf{Acceptor: from, Store: m.Store}, m.Votes)
 	}
 }
@@ -75,7 +75,8 @@ func (l *Learner) count(from paxos.StoreOf, v paxos.Vote) {
 	if _, have := t.values[v.Digest]; have || v.Value != nil && int(v.Slot-l.next)*v.Value.Size() > aheadBytes {
 		v.Value = nil
 	}
-	// The acceptor in this process has computed the digest from the same bytes.
+	// A value must match its digest. The check is skipped for the acceptor in this process (the neighbour), which has
+	// computed the digest from the same bytes.
 	if v.Value != nil && from.Acceptor != l.sources.neighbour && v.Value.Digest() != v.Digest {
 		l.emit(paxos.Event{Kind: paxos.EventRejected, Peer: from.Acceptor, Slot: v.Slot, Reason: paxos.TwoValues})
 		return
@@ -135,6 +136,8 @@ func (l *Learner) advance() {
 	}
 }
 
+// apply applies the entry of slot l.next, whose votes are in t. If the entry needs a value that is damaged on this
+// disk, the slot is tried again later.
 func (l *Learner) apply(entry paxos.Entry, t *Tally) {
 	outcomes, err := l.machine.Apply(entry)
 	if errors.Is(err, paxos.ErrMissingValue) {

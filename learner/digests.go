@@ -12,6 +12,7 @@ func (l *Learner) handleStateIs(from paxos.NodeID, m paxos.StateIs) {
 	if !l.isLearner(from) || from == l.cfg.Node || m.Slot == 0 || !l.vouching.checked {
 		return
 	}
+	// If the state is on disk, the message also says whether its sender is short of space.
 	if l.noteDigest(from, m); l.cfg.isOnDisk() {
 		l.room.RecordReport(from, m, l.tick)
 	}

@@ -19,11 +19,12 @@ const (
 type Disk struct {
 	paxos.StoreOf
 	Standing paxos.Standing
-	Why      string
+	Why      string     // why the disk does not vote, or ""
 	At       paxos.Slot // the slot in which the configuration on the disk last changed
-	Life     paxos.Life
+	Life     paxos.Life // the disk's count of its starts and records
 }
 
+// diskReport is a disk's latest reply to a survey. A survey asks all acceptors to describe their disks.
 type diskReport struct {
 	Disk
 	surveyNumber paxos.Number
@@ -48,12 +49,14 @@ func newHealer(interval, healTicks int) healer {
 
 // recordReply records a disk's reply to a survey. It asks lives whether a member's disk was rolled back or copied.
 func (h *healer) recordReply(e *paxos.Envelope, m *paxos.Surveyed, lives *paxos.Lives, now int) {
-	if len(h.disks) >= 8*paxos.MaxMembers {
+	if len(h.disks) >= 8*paxos.MaxMembers { // bounds the memory
 		return
 	}
 	disk := Disk{StoreOf: paxos.StoreOf{Acceptor: e.From, Store: m.Store}, Standing: m.Standing, Why: m.Why, At: e.At,
 		Life: m.Life}
 	old := h.disks[disk.StoreOf]
+	// lives rejects the reply of a known clone, and a reply with an older start count than it has seen. Such a disk
+	// counts as mute, unless the reply is merely late.
 	if m.Standing == paxos.Member && !lives.Hear(e.From, m.Store, m.Life) {
 		if disk.Standing, disk.Why = paxos.Mute, lives.Why(e.From, m.Store); disk.Why == "" {
 			if m.Question != h.surveyNumber || old != nil && old.surveyNumber >= m.Question {
@@ -73,7 +76,7 @@ func (h *healer) isRecent(r *diskReport, now int) bool {
 	return now-r.repliedAt <= recentReports*h.interval
 }
 
-// list implements Learner.Disks.
+// list returns the disks that recently answered the survey with this number or a later one, in sorted order.
 func (h *healer) list(question paxos.Number, now int) (list []Disk) {
 	for _, r := range h.disks {
 		if h.isRecent(r, now) && r.surveyNumber >= question {

@@ -18,7 +18,7 @@ type pendingInstall struct {
 // node that writes snapshots. A learner that has lost its state but knows its cluster accepts only a state of that
 // cluster. A repeated request is answered with the saved snapshot's digest, so that the caller can check it.
 func (l *Learner) handleInstallState(from paxos.NodeID, m paxos.InstallState) {
-	kept, last := l.saver.Kept(), m.State.Applied()-1
+	kept, last := l.saver.Kept(), m.State.Applied()-1 // the snapshots on disk, and the new state's last slot
 	why := ""
 	switch {
 	case l.known.Done() && l.known.Cluster != m.Cluster:

@@ -20,41 +20,41 @@ import (
 // Learner counts votes and applies chosen values.
 type Learner struct {
 	cfg     Config
-	stamp   paxos.Stamp // of cfg.Seeds
-	machine Machine
-	tick    int
-	known   paxos.Adoption  // the cluster and its newest known configuration
-	peers   paxos.Directory // discovered nodes
+	stamp   paxos.Stamp     // a hash of the initial acceptors (cfg.Seeds), sent with every message
+	machine Machine         // the state machine
+	tick    int             // ticks since the start
+	known   paxos.Adoption  // the cluster and its newest known configuration; Done once it is joined
+	peers   paxos.Directory // the nodes that gossip has found
 
 	next        paxos.Slot // the applied watermark: all slots below it are applied
 	highestSeen paxos.Slot // the highest slot known to exist
 	open        tallies    // votes for slots that are not applied yet
 	lateVotes   tallies    // votes for losing values in slots that are already applied
 
-	log          log
-	outcomes     unsentOutcomes
-	lives        paxos.Lives // detects disks that were rolled back or copied
-	vouching     vouching
-	catchUp      catchUp
-	sources      sources
-	following    following
-	damagedValue *valueWait // nil unless slot next needs a damaged value
-	reads        reads
-	chores       chores
-	members      members
-	healer       healer
+	log          log            // the latest applied entries, for learners that lag
+	outcomes     unsentOutcomes // results to send to the client services
+	lives        paxos.Lives    // detects disks that were rolled back or copied
+	vouching     vouching       // checks that the state comes from the same log as the acceptors hold
+	catchUp      catchUp        // decides when and whom to ask for missed slots
+	sources      sources        // decides which acceptor to ask for a missing value
+	following    following      // gets each slot from another learner while too few votes arrive
+	damagedValue *valueWait     // nil unless slot next needs a damaged value
+	reads        reads          // the reads that wait
+	chores       chores         // paces the housekeeping commands, such as lease expiries
+	members      members        // whether the learner has left, or must announce the configuration
+	healer       healer         // replaces lost disks of acceptors
 
-	saver    snapshots.Saver
-	digests  snapshots.Digests
-	download snapshots.Download
-	offer    snapshots.Offer
-	room     snapshots.Room
-	install  *pendingInstall
+	saver    snapshots.Saver    // decides when to save a snapshot
+	digests  snapshots.Digests  // compares this learner's state with the others'
+	download snapshots.Download // a snapshot that is being fetched from another learner
+	offer    snapshots.Offer    // a snapshot that is written only for others to fetch
+	room     snapshots.Room     // which learners are short of space
+	install  *pendingInstall    // nil unless a restored cluster's first state is being saved
 
-	out paxos.Effects
+	out paxos.Effects // the output of the current call; drain returns and clears it
 }
 
-// New returns a learner that continues from the machine's current state.
+// New returns a learner that continues from the state machine's current state.
 func New(cfg Config, machine Machine) *Learner {
 	next := machine.Applied()
 	l := &Learner{
@@ -77,6 +77,7 @@ func New(cfg Config, machine Machine) *Learner {
 		download: snapshots.NewDownload(cfg.Links, cfg.Checkpoint != nil, cfg.FreezePartial != nil),
 		room:     snapshots.NewRoom(cfg.ReportTicks),
 	}
+	// Learners compare the digests of their snapshots, starting with the snapshot that is already on disk.
 	if own := l.saver.Digest(); own.Slot > 0 && cfg.Checkpoint == nil {
 		l.digests.Add(cfg.Node, own)
 	}
@@ -90,6 +91,7 @@ func (l *Learner) Header() paxos.Header {
 
 // Step handles one message. If the sender has an older configuration, Step also sends it the current one.
 func (l *Learner) Step(e paxos.Envelope) paxos.Effects {
+	// A learner that has left its cluster handles only the messages from inside its own node.
 	if l.members.left && e.Message.Kind() != paxos.KindLocal {
 		return l.drain()
 	}
@@ -123,6 +125,7 @@ func (l *Learner) Step(e paxos.Envelope) paxos.Effects {
 	default:
 		l.stepSnapshots(e.From, m)
 	}
+	// Tell returns the configuration if the sender's is older, at most once in ReportTicks.
 	if m, due := l.known.Tell(&e, l.tick, l.cfg.ReportTicks); due {
 		l.send(e.From, m)
 	}
@@ -145,11 +148,15 @@ func (l *Learner) Flush() paxos.Effects {
 func (l *Learner) Tick() paxos.Effects {
 	l.tick++
 	l.tickMembers()
+	// A learner that is not a member, or whose state from disk the acceptors have not confirmed yet, only repeats its
+	// queries and refuses overdue reads.
 	if !l.isListed() || !l.vouching.checked {
 		l.tickReads()
 		return l.drain()
 	}
 	l.tickCatchUp()
+	// The history of the log is vouched for once a quorum of acceptors has stored it. Client services get nothing
+	// before that. Outcomes that have waited too long for it are dropped, and the client services ask for them again.
 	if isVouched := l.isVouched(); l.vouching.tick(isVouched) {
 		clear(l.outcomes)
 	} else if isVouched && l.tick%l.cfg.BeatTicks == 0 {
@@ -164,6 +171,7 @@ func (l *Learner) Tick() paxos.Effects {
 // isReportDue reports whether this is one of the ticks at which the learner repeats its reports.
 func (l *Learner) isReportDue() bool { return l.tick%max(1, l.cfg.ReportTicks) == 0 }
 
+// drain returns the output that has been collected, and clears it.
 func (l *Learner) drain() paxos.Effects {
 	out := l.out
 	l.out = paxos.Effects{}

@@ -12,10 +12,10 @@ type logEntry struct {
 type log struct {
 	floor   paxos.Slot
 	entries []logEntry
-	bytes   int
+	bytes   int // the entries' estimated size in memory
 
 	archiveFrom  paxos.Slot // an archive needs the entries from here on (Learner.KeepLog)
-	archiveBytes int
+	archiveBytes int        // the size up to which the log may grow for that archive
 }
 
 func (l *log) push(e paxos.Entry, d paxos.Digest) {
@@ -23,7 +23,7 @@ func (l *log) push(e paxos.Entry, d paxos.Digest) {
 	l.bytes += memSize(e)
 }
 
-// memSize estimates an entry's size in memory.
+// memSize estimates an entry's size in memory: its value, plus an overhead for the entry and for each command.
 func memSize(e paxos.Entry) int { return e.Value.Size() + 192 + 128*len(e.Value.Commands) }
 
 func (l *log) end() paxos.Slot { return l.floor + paxos.Slot(len(l.entries)) }
@@ -35,6 +35,7 @@ func (l *log) digest(slot paxos.Slot) (d paxos.Digest, kept bool) {
 	return l.entries[slot-l.floor].digest, true
 }
 
+// page returns the entries from slot first on, up to a size of bytes. The first entry always fits.
 func (l *log) page(first paxos.Slot, bytes int) []paxos.Entry {
 	if first < l.floor {
 		return nil // a page must not start with a gap

@@ -12,7 +12,7 @@ import (
 // one. A configuration's At is the slot of its last change, or 0 if it is not in the log yet.
 
 type members struct {
-	left         bool // the learner has left its cluster for a recovery
+	left         bool // the learner has left its cluster for good, so that a recovery can take its state
 	mustAnnounce bool // Flush must announce the configuration
 }
 
@@ -39,7 +39,7 @@ func (l *Learner) handleConfigured(cluster paxos.ClusterID, c *paxos.Configurati
 	}
 }
 
-// adoptApplied adopts the machine's configuration if it is newer.
+// adoptApplied adopts the configuration in the applied state, if it is newer than the known one.
 func (l *Learner) adoptApplied() {
 	if c := l.cfg.appliedMembers().Configuration; c != nil && l.known.Take(l.known.Cluster, c) {
 		l.noteNewConfiguration()
@@ -64,6 +64,7 @@ func (l *Learner) leave() {
 	l.members.left = true
 }
 
+// tickMembers periodically announces the configuration, and replaces lost disks.
 func (l *Learner) tickMembers() {
 	if l.members.left {
 		return
@@ -72,6 +73,8 @@ func (l *Learner) tickMembers() {
 		l.members.mustAnnounce = true
 		l.heal()
 	}
+	// Until the learner has joined a cluster, it asks the acceptors for theirs: at the first tick, then every
+	// PullTicks.
 	if !l.known.Done() && l.tick%l.cfg.PullTicks == 1%l.cfg.PullTicks {
 		l.announce() // must come first: a blank acceptor that gets only the survey assumes that we have no cluster
 		l.sendAll(l.known.Candidates(l.cfg.Seeds, l.peers.Acceptors), paxos.Survey{})
@@ -120,6 +123,7 @@ func (l *Learner) firstConfiguration() [][]byte {
 // a third snapshot.
 func (l *Learner) proposeHold() {
 	m, kept := l.cfg.appliedMembers(), l.saver.Kept()
+	// A Hold is useful only if the change waits for this learner, and its snapshot includes the change.
 	if !m.Awaits(l.cfg.Node) || kept.Slot < m.Configuration.At {
 		return
 	}

@@ -95,6 +95,8 @@ func (d *Disk) mayJoin(c *paxos.Configuration) bool {
 	return d.Standing == paxos.Waiting && d.At >= min(c.Since, c.At) // after a recovery, Since is At + 1
 }
 
+// waitingStore returns the store id of the acceptor's disk that waits to be added, or an error that says why it has
+// none.
 func waitingStore(id paxos.NodeID, c *paxos.Configuration, disks []Disk) (paxos.StoreID, error) {
 	why := "it does not answer"
 	for _, d := range disks {

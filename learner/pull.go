@@ -43,6 +43,7 @@ func (l *Learner) pull() {
 	}
 }
 
+// awaitsPage reports whether a requested page is still expected, so that no other node should be asked for values.
 func (l *Learner) awaitsPage() bool {
 	return l.catchUp.awaitsPage(l.isLearner(l.catchUp.page.To), l.tick)
 }
@@ -65,6 +66,7 @@ func (l *Learner) requestPage(id paxos.NodeID) {
 	l.send(id, paxos.CatchUp{First: l.next})
 }
 
+// requestVotes asks an acceptor for its votes from slot first on, with digests in place of the values.
 func (l *Learner) requestVotes(id paxos.NodeID, first paxos.Slot) {
 	l.catchUp.pulls[id] = l.catchUp.newRequest(id, first, l.tick)
 	l.send(id, paxos.CatchUp{First: first, Digests: true})
@@ -116,6 +118,7 @@ func (l *Learner) handleChosen(from paxos.NodeID, m paxos.Chosen) {
 		return
 	}
 	l.vouching.notePeer(m.History)
+	// The sender may have slots that the acceptors have lost. Only the slots below limit are safe to take.
 	limit := l.vouching.limitFor(m.History, l.highestSeen, l.tick)
 	if m.Watermark = min(m.Watermark, limit); m.Watermark > 0 {
 		l.highestSeen = max(l.highestSeen, m.Watermark-1)

@@ -27,6 +27,8 @@ func (l *Learner) startQuery() {
 	if len(r.inflight) >= maxQueries || !l.isListed() {
 		return
 	}
+	// If no read needs a query, one is sent only for a history that is not vouched for: when no query is in flight, or
+	// when a new leader's slots have begun a new era of the history.
 	if !r.needsQuery() && (len(r.inflight) > 0 && !l.vouching.hasNewEra(l.history()) || l.isVouched()) {
 		return
 	}
@@ -41,6 +43,8 @@ func (l *Learner) sendQuery(q *query) {
 	own, isVouched := l.history(), l.isVouched()
 	l.vouching.noteQuery(own)
 	for _, disk := range l.reads.prepareSend(q, l.known.Configuration, !isVouched, l.tick) {
+		// A disk that has answered is asked again only while the history is not vouched for, or while the replies lack
+		// a slot that this learner has applied.
 		if !q.answeredBy(disk) || !isVouched || l.isAhead(q) {
 			m := l.vouching.newHighest(disk, own, isVouched)
 			m.Question = q.number
@@ -106,6 +110,8 @@ func (l *Learner) tickReads() {
 		l.requestFinish()
 	}
 	for _, refused := range r.expire(l.next, l.tick) {
+		// The refusal names the size of the quorum. Until the cluster is known, that is a majority of the initial
+		// acceptors.
 		if refused.Needed = l.cfg.Seeds.Quorum(); l.known.Done() {
 			refused.Needed = int(l.known.Configuration.Read)
 		}

@@ -53,9 +53,9 @@ type reads struct {
 
 // reader is a waiting AskRead, which may stand for several reads.
 type reader struct {
-	to       paxos.NodeID
-	deadline int
-	reads    int
+	to       paxos.NodeID // the node or local caller that asked
+	deadline int          // the tick at which the read is refused
+	reads    int          // how many reads it stands for
 }
 
 // query is one Highest request to the acceptors, shared by a batch of readers.
@@ -69,7 +69,7 @@ type query struct {
 	finishTick int        // when the quorum replied, or Finish was last requested
 
 	replies map[paxos.StoreOf]paxos.Number // the configuration number of each disk's promise
-	highest paxos.Slot
+	highest paxos.Slot                     // the highest slot in the replies
 }
 
 func (q *query) countReads() (n int) {

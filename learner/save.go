@@ -11,6 +11,7 @@ import (
 // the node that does the disk I/O for snapshots. To freeze the state is to take an immutable view of it. A state "on
 // disk" keeps its values in files, so that a snapshot writes only the changes.
 
+// stepSnapshots handles the messages about snapshots.
 func (l *Learner) stepSnapshots(from paxos.NodeID, m paxos.Message) {
 	switch m := m.(type) {
 	case paxos.InstallState:
@@ -22,6 +23,7 @@ func (l *Learner) stepSnapshots(from paxos.NodeID, m paxos.Message) {
 	case paxos.StateIs:
 		l.handleStateIs(from, m)
 	case paxos.Nack:
+		// An acceptor whose disk is nearly full needs newer snapshots before it can truncate its journal.
 		if m.Reason == paxos.DiskFull && l.known.Done() && l.known.Configuration.ListsAcceptor(from) {
 			l.saveExtra()
 		}
@@ -52,8 +54,8 @@ func (l *Learner) stepKeeper(m paxos.Message) {
 // saveIfDue takes a snapshot after an applied entry, if one is due.
 //
 // All learners take it at the same slot. Learners that share machines with acceptors would then slow the syncs of all
-// acceptors at once. So each learner waits until the learners before it have probably finished. A state on disk does
-// not wait, because its saves are small, and a late save would hold up writes.
+// acceptors at once. So the saves are staggered: each learner waits until the learners before it have probably
+// finished. A state on disk does not wait, because its saves are small, and a late save would hold up writes.
 func (l *Learner) saveIfDue(entry *paxos.Entry) {
 	if l.proposeNoOpsToShrink(); l.cfg.isOnDisk() {
 		l.saver.NoteApplied(entry.Value.Size())
@@ -89,7 +91,8 @@ func (l *Learner) saveInterimIfDue() {
 	}
 }
 
-// saveSnapshot saves the current state, as soon as the keeper is free.
+// saveSnapshot saves the current state, as soon as the keeper is free. A state machine with a Checkpoint may be unable
+// to apply while it is frozen, so saveWanted freezes it only then.
 func (l *Learner) saveSnapshot() {
 	if l.cfg.Checkpoint != nil {
 		l.saver.RequestFreeze()
@@ -148,7 +151,7 @@ func (l *Learner) snapshotWith(freeze func() paxos.State) (paxos.SaveSnapshot, b
 
 // handleSaved handles the keeper's report that a snapshot is on disk and verified, or was not written.
 func (l *Learner) handleSaved(m paxos.SnapshotSaved) {
-	// NoView means that the machine could not supply its state, or that the keeper abandoned it for a newer one.
+	// NoView means that the state machine could not supply its state, or that the keeper abandoned it for a newer one.
 	switch {
 	case m.NoView:
 		l.saver.NoteNoView(l.tick)
@@ -217,6 +220,7 @@ func (l *Learner) tickSnapshots() {
 	}
 }
 
-// Lost returns Config.Lost until the learner has fetched a state, or has applied that slot again. After that it returns
-// 0. Until then the learner must serve no reads, not even stale reads, because they would see an empty store.
+// Lost returns the slot of a state on this learner's disk that was too damaged to load (Config.Lost). It returns 0 once
+// the learner has fetched a state, or has applied that slot again. Until then the learner must serve no reads, not even
+// stale reads, because they would see an empty store.
 func (l *Learner) Lost() paxos.Slot { return l.saver.Lost(l.next) }

@@ -61,7 +61,7 @@ func (l *Learner) handlePartWritten(m paxos.PartWritten) {
 	}
 }
 
-// restore replaces the machine's state with a snapshot, unless the learner has caught up in the meantime.
+// restore replaces the state machine's state with a snapshot, unless the learner has caught up in the meantime.
 func (l *Learner) restore(from paxos.NodeID, state paxos.State) {
 	if state.Applied() <= l.next {
 		return
@@ -100,6 +100,7 @@ func (l *Learner) handleSnapshotAsk(from paxos.NodeID, m paxos.SnapshotAsk) {
 	}
 }
 
+// saveOffer passes the complete state to the keeper, to be written as an offer.
 func (l *Learner) saveOffer() {
 	m, ok := l.snapshotWith(l.machine.Freeze)
 	if !ok {
@@ -110,9 +111,10 @@ func (l *Learner) saveOffer() {
 	l.send(paxos.Keeper, paxos.SaveOffer(m))
 }
 
+// tickTransfers removes an offer that has expired, and retries a download that has stalled.
 func (l *Learner) tickTransfers() {
 	if l.offer.Expire(min(l.known.Configuration.Lowest(), l.log.floor), l.tick) {
-		l.send(paxos.Keeper, paxos.SaveOffer{})
+		l.send(paxos.Keeper, paxos.SaveOffer{}) // without a state, it removes the offer
 	}
 	if l.download.IsOverdue(l.tick) {
 		l.requestPart(l.download.Retry(l.snapshotSources(), l.tick))

@@ -126,6 +126,8 @@ func (l *Learner) requestValue(mayWait bool) {
 		return
 	}
 	s := l.sources.senderState(l.sources.senderOf(l.next, voters))
+	// The sender's value may still come if its vote for this slot has not arrived. A requested page, or a slow link,
+	// may also be bringing the value.
 	if mayWait && s.penalty == 0 && s.highest < l.next || l.awaitsPage() || l.awaitsValue() {
 		return
 	}

@@ -26,21 +26,21 @@ const outcomeWaitTicks = 100
 type vouching struct {
 	// checked is set once step 1 has passed.
 	checked        bool
-	histories      paxos.Histories
-	replies        map[paxos.StoreOf]historyReply
-	peer           *paxos.History // the history of another learner, which a quorum has vouched for
-	offered        paxos.Era      // the last era of the history that the acceptors were last asked to keep
-	unvouchedTicks int            // ticks since the history was last vouched for
-	replyTick      int            // of the latest reply from any disk
-	sawLeader      bool           // a new vote has arrived since the start
+	histories      paxos.Histories                // the history that each disk last reported
+	replies        map[paxos.StoreOf]historyReply // the rest of each disk's last reply
+	peer           *paxos.History                 // the history of another learner, which a quorum has vouched for
+	offered        paxos.Era                      // the last era that the acceptors were asked to keep
+	unvouchedTicks int                            // ticks since the history was last vouched for
+	replyTick      int                            // of the latest reply from any disk
+	sawLeader      bool                           // a new vote has arrived since the start
 }
 
 // historyReply holds a disk's latest HighestIs, apart from its history.
 type historyReply struct {
 	queryNumber paxos.Number
-	highest     paxos.Slot
-	contradicts bool
-	offered     bool // the disk has since been asked to keep the history
+	highest     paxos.Slot // the disk's highest accepted slot
+	contradicts bool       // the disk found that its history conflicts with the learner's
+	offered     bool       // the disk has since been asked to keep the history
 }
 
 // newVouching skips step 1 if the state is blank, because there is no history to check.
@@ -102,6 +102,8 @@ func (v *vouching) noteQuery(own *paxos.History) {
 func (v *vouching) newHighest(disk paxos.StoreOf, own *paxos.History, isVouched bool) paxos.Highest {
 	reply, heard := v.replies[disk]
 	lacks := !v.histories[disk].Covers(own) && !v.contradicts(disk, own)
+	// A disk that lacks the history is asked to store it. Once a quorum has it, the other disks are not urgent, and are
+	// asked only once after each of their replies.
 	if !v.checked || !lacks || isVouched && (!heard || reply.offered) {
 		return paxos.Highest{History: own.For(own.End())}
 	}
