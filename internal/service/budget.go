@@ -25,7 +25,8 @@ func (n *storeNode) accounts() map[string]*budget.Account {
 // logConnectionLimit logs if the budget cannot honour --max-connections.
 func (n *storeNode) logConnectionLimit() {
 	limit := n.Budget.MaxConnections()
-	if limit >= int64(n.Settings.MaxConnections) || n.Host != nil && n.Store == nil { // a machine logs it once
+	// A node with a Host is part of a machine, in which only the client service (the node with a Store) logs this.
+	if limit >= int64(n.Settings.MaxConnections) || n.Host != nil && n.Store == nil {
 		return
 	}
 	n.Log.Infof("--max-connections is %d, but this process's memory and ulimit -n allow only %d connections",

@@ -19,7 +19,7 @@ const machineArg = "machine"
 // MainByName runs the role that the program's name selects, or else its first argument. So one binary can replace the
 // four programs.
 func MainByName() {
-	tuning.Restart()
+	tuning.Restart() // may execute the program anew, with other settings for Go's runtime
 	role := paxos.RoleName(filepath.Base(os.Args[0]))
 	if _, ok := roleDescriptions[role]; !ok {
 		if args, isMachine := machineArguments(os.Args[1:]); isMachine {

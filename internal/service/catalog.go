@@ -45,6 +45,7 @@ func (n *storeNode) countOtherClients() (count int) {
 	return count
 }
 
+// catalogUser returns the credentials with which the catalog reads and writes its keys.
 func catalogUser(s *storeconfig.Catalog, hasTLS bool) (store.Credentials, error) {
 	if s.PasswordFile == "" && s.User != "" && !hasTLS {
 		return store.Credentials{}, errors.New("--catalog-user needs it, unless the nodes have TLS")
@@ -62,6 +63,7 @@ func catalogUser(s *storeconfig.Catalog, hasTLS bool) (store.Credentials, error)
 	return store.Credentials{Name: s.User, Password: password}, err
 }
 
+// isOwnPort reports whether an address is a port of this cluster.
 func (n *storeNode) isOwnPort(to netip.AddrPort) bool {
 	return isPortOf(n.Network.System, n.Gossip.Members(), n.frontEnds.listeners, to)
 }

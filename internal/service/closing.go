@@ -20,10 +20,10 @@ const closeEvery, closeRetry = time.Second, 50 * time.Millisecond
 // credentials. It runs until ctx ends, because a recovery moves a running client service to another cluster, whose
 // state may predate the users.
 func (n *storeNode) enforceClosedClusters(ctx context.Context) {
-	var closed paxos.ClusterID
+	var closed paxos.ClusterID // the last cluster in which users are known to be enabled
 	for pause := closeRetry; n.Settings.IsProtected() && sleep.For(ctx, pause); {
 		switch cluster := n.Shared.Cluster(); {
-		case cluster.IsZero():
+		case cluster.IsZero(): // the node has not joined a cluster yet
 			pause = 4 * closeRetry
 		case cluster == closed || !n.Shared.NeedsUsers():
 			pause = tuning.UntilNext(closeEvery)
@@ -43,6 +43,8 @@ func (n *storeNode) isClosed() bool { return n.Settings.TLS.On() && n.cluster().
 // users are enabled. Several client services may therefore do this at once.
 func (n *storeNode) enableUsers(ctx context.Context) error {
 	login, err := n.Learners.Login(ctx, store.Credentials{Certificate: kv.Root}, 0)
+	// A login that names a user proves that users are enabled. A locked login proves nothing: it comes from a learner
+	// that serves only operators.
 	if err != nil || login.User != "" && !login.IsLocked() {
 		return err
 	}

@@ -97,7 +97,7 @@ func configureSignals() {
 func Main(role paxos.RoleName) { execute(Command(role)) }
 
 func execute(cmd *cobra.Command) {
-	tuning.Restart()
+	tuning.Restart() // may execute the program anew, with other settings for Go's runtime
 	ctx, stop := signal.NotifyContext(context.Background(), syscall.SIGTERM, syscall.SIGINT)
 	err := cmd.ExecuteContext(ctx)
 	stop()

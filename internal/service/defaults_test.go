@@ -27,7 +27,7 @@ type buildOnlyApp struct {
 
 func (u buildOnlyApp) Start(n assembly.Node) (assembly.Service, error) {
 	u.built.Node = n
-	u.built.machine, _ = n.Machine.(*storeMachine)
+	u.built.stateMachine, _ = n.Machine.(*storeMachine)
 	return nil, errBuilt
 }
 
@@ -58,9 +58,11 @@ func TestDefaultsReachTheirRoles(t *testing.T) {
 			"Acceptor.cfg.Shelf.opts.SegmentBytes": 16 << 20},
 		paxos.ProposerRole: {"Proposer.cfg.HeartbeatTicks": 2, "Proposer.cfg.ElectionTicks": 20,
 			"Proposer.cfg.Window": 64, "Proposer.cfg.TickMillis": 20},
-		paxos.LearnerRole: {"Learner.cfg.HealTicks": 3000, "machine.Machine.layer.options.SnapshotBytes": 256 << 20,
-			"machine.Machine.layer.options.SnapshotSlots": 100_000, "machine.history.Revisions": 200_000,
-			"machine.history.Bytes": 256 << 20},
+		paxos.LearnerRole: {"Learner.cfg.HealTicks": 3000,
+			"stateMachine.Machine.layer.options.SnapshotBytes": 256 << 20,
+			"stateMachine.Machine.layer.options.SnapshotSlots": 100_000,
+			"stateMachine.history.Revisions":                   200_000,
+			"stateMachine.history.Bytes":                       256 << 20},
 	} {
 		r := buildNode(t, role)
 		for path, want := range fields {
@@ -80,7 +82,8 @@ func TestDefaultsReachTheirRoles(t *testing.T) {
 
 func TestHistoryCannotFillTheState(t *testing.T) {
 	r := buildNode(t, paxos.LearnerRole, "--state-limit-bytes=100000000")
-	if got := r.machine.limit.history(r.machine.Machine, r.machine.history).Bytes; got != 50_000_000 {
+	m := r.stateMachine
+	if got := m.limit.history(m.Machine, m.history).Bytes; got != 50_000_000 {
 		t.Errorf("%d bytes of history are kept, want half of the state's limit", got)
 	}
 }

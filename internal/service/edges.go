@@ -28,20 +28,20 @@ import (
 type frontEnds struct {
 	etcd, consul net.Listener // nil if the port is not open
 	dnsTCP       net.Listener
-	dnsUDP       net.PacketConn // open if dnsTCP is
-	etcdURL      string
-	identity     *tlsnet.Identity // the certificate of etcd's port, if it has its own
-	status       atomic.Pointer[edge.Status]
-	statusMu     sync.Mutex      // held while the next status is built
-	leader       paxos.NodeID    // as the node last saw it; guarded by statusMu
-	machines     map[string]bool // all machines ever seen as members; guarded by statusMu
-	shutdowns    []func(context.Context)
-	listeners    []api.Listener
+	dnsUDP       net.PacketConn                          // open if dnsTCP is
+	etcdURL      string                                  // where etcd's clients reach this node, or ""
+	identity     *tlsnet.Identity                        // the certificate of etcd's port, if it has its own
+	status       atomic.Pointer[edge.Status]             // the cluster, its leader and its members
+	statusMu     sync.Mutex                              // held while the next status is built
+	leader       paxos.NodeID                            // as the node last saw it; guarded by statusMu
+	machines     map[string]bool                         // all machines ever seen as members; guarded by statusMu
+	shutdowns    []func(context.Context)                 // each stops one front end
+	listeners    []api.Listener                          // the ports, or why they could not be opened, for /health
 	tasks        []func(context.Context, *routes.Server) // run beside the loop
 }
 
 // listenForFrontEnds opens the ports of the front ends. If a port is taken, perhaps by a real etcd or Consul on this
-// machine, the node runs without that front end.
+// host, the node runs without that front end.
 func (n *storeNode) listenForFrontEnds() {
 	listen := func(name, address string) net.Listener {
 		if address == "" {
@@ -134,7 +134,7 @@ func (n *storeNode) newEtcd(parts edge.Parts) (_ *etcd.Server, err error) {
 			n.Log.Warnf("--etcd-tls-cert: %s has expired, so etcd's clients cannot connect", files.Certificate)
 		}
 	}
-	if n.Host != nil {
+	if n.Host != nil { // a machine serves the metrics of all its nodes
 		parts.Metrics = n.Host.Metrics()
 	}
 	s, err := etcd.New(&parts)
@@ -148,7 +148,8 @@ func (n *storeNode) newEtcd(parts edge.Parts) (_ *etcd.Server, err error) {
 // updated at every tick.
 const leaderPollInterval = 100 * time.Millisecond
 
-// followLeader keeps the leader in the front ends' status up to date, from routes.Server.Judge.
+// followLeader keeps the leader in the front ends' status up to date. It asks server.Judge, which also decides whether
+// the cluster can serve writes.
 func (n *storeNode) followLeader(ctx context.Context, server *routes.Server) {
 	var members *paxos.Configuration
 	for pause := n.Settings.Tick; sleep.For(ctx, tuning.UntilNext(pause)); {
@@ -217,6 +218,8 @@ func (n *storeNode) refreshStatus(cluster paxos.ClusterID) {
 	}
 	left := n.frontEnds.formerMachines(n.Loop.Configuration())
 	for _, m := range n.Gossip.EtcdMembers() {
+		// An etcd member whose processes are all down (Away) stays listed, unless its machine was removed from the
+		// cluster.
 		if m.Away && slices.Contains(left, m.ID.Machine()) {
 			n.Gossip.RemoveEtcdMember(m.ID)
 		} else if m.ID != n.Settings.ID {
@@ -257,7 +260,8 @@ func (e *frontEnds) formerMachines(c *paxos.Configuration) (left []string) {
 	return left
 }
 
-// Shutdown begins to stop the front ends for etcd and Consul.
+// Shutdown begins to stop the front ends for etcd and Consul, and the catalog's tasks. wait blocks until they have
+// stopped.
 func (n *storeNode) Shutdown(ctx context.Context) (wait func()) {
 	var stopping sync.WaitGroup
 	for _, shutdown := range n.frontEnds.shutdowns {

@@ -11,7 +11,7 @@ import (
 )
 
 // findInjectedFaults finds the file that lists the faults injected into a local cluster (kills, pauses and network
-// cuts), if this node belongs to such a cluster.
+// cuts), if this node belongs to such a cluster. A local cluster is one that paxosctl local runs on this host.
 func (n *storeNode) findInjectedFaults() {
 	if dir := os.Getenv(local.DirVariable); dir != "" && n.Settings.Local {
 		n.LocalFaults = &local.Faults{Dir: dir}
@@ -19,8 +19,8 @@ func (n *storeNode) findInjectedFaults() {
 	}
 }
 
-// applyCuts reads the faults, and applies their network cuts to the hub. It returns the time at which the next fault
-// ends, or zero if no fault is active.
+// applyCuts reads the faults, and applies their network cuts to the hub, which holds this node's connections. It
+// returns the time at which the next fault ends, or zero if no fault is active.
 func (n *storeNode) applyCuts() (next time.Time) {
 	faults, err := n.LocalFaults.List()
 	if err != nil {
@@ -31,7 +31,7 @@ func (n *storeNode) applyCuts() (next time.Time) {
 		if time.Now().Before(f.Until) {
 			cut = paxos.Union(cut, f.CutFrom(n.Settings.ID))
 		} else if n.Settings.Role != paxos.ClientRole {
-			continue
+			continue // only a client service has to undo an expired fault
 		}
 		if next.IsZero() || f.Until.Before(next) {
 			next = f.Until

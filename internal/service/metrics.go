@@ -13,7 +13,7 @@ func (n *storeNode) addMetrics() {
 		func() float64 { return float64(n.Shared.Audit.Lost()) })
 	switch s.Role {
 	case paxos.LearnerRole:
-		n.machineMetrics(n.LoopMetrics)
+		n.addStateMetrics(n.LoopMetrics)
 		set.Gauge("paxos_watchers", watchersHelp, n.countWatches)
 		n.addBudgetMetrics()
 	case paxos.ClientRole:
@@ -26,10 +26,11 @@ func (n *storeNode) addMetrics() {
 
 const watchersHelp = "Watches, and waits for locks and elections, that are open at this node. Its memory limits them."
 
-func (n *storeNode) machineMetrics(g *metrics.Group) {
-	m := n.machine
+// addStateMetrics adds a learner's metrics of its state. Those in g are read in the node's loop.
+func (n *storeNode) addStateMetrics(g *metrics.Group) {
+	m := n.stateMachine
 	var sizes kv.Sizes
-	g.First(func() { sizes = m.Sizes() })
+	g.First(func() { sizes = m.Sizes() }) // once for each scrape
 	g.Gauge("paxos_keys", "Keys in the store.", func() float64 { return float64(sizes.Keys) })
 	g.Gauge("paxos_revision", "The store's revision.", func() float64 { return float64(m.Revision()) })
 	g.Gauge("paxos_compacted_revision",
@@ -53,11 +54,11 @@ func (n *storeNode) machineMetrics(g *metrics.Group) {
 	g.Gauge("paxos_stored_limit_bytes", "The lowest --stored-limit-bytes; 0 without packs.",
 		func() float64 { return float64(m.limit.diskLimit.Load()) })
 	n.Metrics.Gauge("paxos_pack_files", "Open packs and twins.",
-		func() float64 { return float64(m.shelf.Stats().Files) })
+		func() float64 { return float64(m.packs.Stats().Files) })
 	n.Metrics.Counter("paxos_pack_flaws_total", "Packs found damaged.",
-		func() float64 { return float64(m.shelf.Stats().DamagedPacks) })
+		func() float64 { return float64(m.packs.Stats().DamagedPacks) })
 	n.Metrics.Counter("paxos_values_repaired_total", "Damaged values that were repaired.",
-		func() float64 { return float64(m.shelf.Stats().Repairs) })
+		func() float64 { return float64(m.packs.Stats().Repairs) })
 	n.Metrics.Gauge("paxos_lost_keys", "Keys whose value is damaged here, and that no other learner has sent.",
 		func() float64 { return float64(m.lost.Load().count) })
 }

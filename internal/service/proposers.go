@@ -16,9 +16,11 @@ import (
 	"paxos/paxos"
 )
 
-// proposers implements etcd.Proposers for a client service.
+// proposers lets etcd's API list the proposers and move the leadership. It implements etcd.Proposers for a client
+// service.
 type proposers struct{ node *storeNode }
 
+// Running returns the leader, and all proposers that gossip has found.
 func (p proposers) Running() (leader paxos.NodeID, all []paxos.NodeID) {
 	return p.leader(), p.node.Gossip.Of(paxos.ProposerRole)
 }
@@ -29,6 +31,8 @@ func (p proposers) leader() paxos.NodeID {
 	return p.node.frontEnds.leader
 }
 
+// HandOver makes successor the leader. It puts the leader on hold, which makes it step down, and waits until the client
+// services have noticed the change.
 func (p proposers) HandOver(ctx context.Context, leader, successor paxos.NodeID) error {
 	// Gossip may not know yet that the successor is down, and then nobody would lead until an election.
 	if err := p.request(ctx, successor, http.MethodGet, "/readyz"); err != nil {

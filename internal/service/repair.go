@@ -35,8 +35,8 @@ const (
 	maxListedLosses = 1000
 )
 
-// copier gets copies of damaged values from the other learners. A kv.Head identifies a value by its key, revision and
-// hash. Any goroutine may use a copier.
+// copier gets copies of damaged values from the other learners. A value for which it finds no copy is lost. A kv.Head
+// identifies a value by its key, revision and hash. Any goroutine may use a copier.
 type copier struct {
 	node      *storeNode
 	transport *http.Transport
@@ -56,7 +56,7 @@ func (c *copier) localCopy(h kv.Head) string {
 	ctx, cancel := context.WithTimeout(c.node.Life, copyTimeout)
 	defer cancel()
 	found := make(chan *kv.View, 1)
-	if c.node.Loop.Inspect(ctx, func() { found <- c.node.machine.View() }) != nil {
+	if c.node.Loop.Inspect(ctx, func() { found <- c.node.stateMachine.View() }) != nil {
 		return ""
 	}
 	return (<-found).CopyOf(h.Key, h.Mod, h.Hash)
@@ -161,10 +161,11 @@ func (m *storeMachine) losses(lost []*kv.Change) api.Losses {
 	return out
 }
 
-// valueAdvice implements serve.Node.ValueAdvice.
+// valueAdvice tells an operator how to supply the damaged value that the learner waits for. It names the key only if
+// everybody may read the names of keys. It must be called in the loop.
 func (n *storeNode) valueAdvice() string {
 	advice := "start all learners; if none has it, run "
-	if c := n.machine.awaitedChange(); c != nil && n.keysArePublic() {
+	if c := n.stateMachine.awaitedChange(); c != nil && n.keysArePublic() {
 		return advice + store.RestoreCommand(c.Head().Key)
 	}
 	return advice + store.RestoreCommand("KEY") + " with the key that paxosctl explain shows to an operator"
@@ -172,7 +173,7 @@ func (n *storeNode) valueAdvice() string {
 
 // keysArePublic reports whether everybody may read the names of keys. It must be called in the loop.
 func (n *storeNode) keysArePublic() bool {
-	return n.Reader.UsersState() == api.UsersDisabled && !n.machine.Users().Enabled() &&
+	return n.Reader.UsersState() == api.UsersDisabled && !n.stateMachine.Users().Enabled() &&
 		!n.Settings.TLS.NeedsCertificate()
 }
 
@@ -184,10 +185,10 @@ func (n *storeNode) repairValues(ctx context.Context) {
 		select {
 		case <-ctx.Done():
 			return
-		case missing := <-n.machine.missing:
+		case missing := <-n.stateMachine.missing:
 			missing.Repair()
 		case <-retry.C:
-			lost := n.machine.shelf.Lost()
+			lost := n.stateMachine.packs.Lost()
 			for range min(len(lost), retriesAtOnce) {
 				next++
 				(&kv.MissingError{Change: lost[next%len(lost)]}).Repair()
@@ -206,8 +207,9 @@ type lostKeys struct {
 // updateLostKeys updates the lost keys that /health reports. It hides their names unless everybody may read them. It
 // must be called in the loop.
 func (n *storeNode) updateLostKeys(lost []*kv.Change) {
-	m := n.machine
+	m := n.stateMachine
 	m.putAwaitedFirst(lost)
+	// Values that have been overwritten since are left out, unless the next slot needs them.
 	lost = slices.DeleteFunc(lost, func(c *kv.Change) bool { return !m.Shows(c) && c != m.awaitedChange() })
 	keys := &lostKeys{count: len(lost)}
 	if n.keysArePublic() {
@@ -218,4 +220,5 @@ func (n *storeNode) updateLostKeys(lost []*kv.Change) {
 	m.lost.Store(keys)
 }
 
+// describe adds the lost keys to the disk's part of /health.
 func (k *lostKeys) describe(d *api.Disk) { d.LostValues, d.LostKeys = k.count, k.names }

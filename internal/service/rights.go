@@ -16,7 +16,7 @@ import (
 )
 
 const (
-	rightsName = "rights"
+	rightsName = "rights" // the file's name in the data directory
 	// rightsRetry is the pause after a failure to write the file.
 	rightsRetry = time.Second
 )
@@ -28,9 +28,10 @@ type rightsFile struct {
 	disk    *node.LearnerDisk
 	log     *logrus.Entry
 	stored  storedRights // zero if the file is missing, damaged or of another cluster
-	retryAt time.Time
+	retryAt time.Time    // after a failed write, no other is tried before this time
 }
 
+// storedRights is the content of the file.
 type storedRights struct {
 	Cluster  paxos.ClusterID `json:"cluster"`
 	Revision uint64          `json:"revision"`
@@ -61,6 +62,7 @@ func (f *rightsFile) save(users *kv.Users, create bool) {
 	if users.Enabled() {
 		next.Revision = users.Revision()
 	}
+	// Skip the write if the file is up to date, or if the last attempt has just failed.
 	if next.Revision <= f.stored.Revision && (!create || f.exists()) || time.Now().Before(f.retryAt) {
 		return
 	}
@@ -83,11 +85,14 @@ func (f *rightsFile) save(users *kv.Users, create bool) {
 // restart. A learner with TLS and a new disk cannot know whether its cluster has users, so it waits until it has caught
 // up.
 func (n *storeNode) guardRights() {
-	file, ifMissing := &n.machine.rights, uint64(0)
+	file, ifMissing := &n.stateMachine.rights, uint64(0)
 	mayHaveUsers := n.Settings.TLS.ForNodes() && !n.Settings.Insecure
 	if mayHaveUsers {
 		ifMissing = store.UnknownRights
 	}
 	n.Reader.RequireRights(file.read(ifMissing))
-	n.Loop.AfterTurns(func() { file.save(n.machine.Users(), mayHaveUsers && !file.exists() && !n.Reader.IsLocked()) })
+	// Once the learner serves everybody, a missing file is created, so that the next start need not wait.
+	n.Loop.AfterTurns(func() {
+		file.save(n.stateMachine.Users(), mayHaveUsers && !file.exists() && !n.Reader.IsLocked())
+	})
 }

@@ -26,8 +26,8 @@ import (
 // In its default mode gin prints to standard output, where the audit log may go.
 func init() {
 	gin.SetMode(gin.ReleaseMode)
-	ginmode.Restore()
-	failpoint.Enable()
+	ginmode.Restore()  // restores GIN_MODE for child processes
+	failpoint.Enable() // lets tests crash the process at named points, by an environment variable
 }
 
 // Environment is what a process of the store gets from its host.
@@ -56,7 +56,7 @@ func Run(ctx context.Context, s *storeconfig.Settings, env Environment) error {
 	return p.run(s.ID, func(o assembly.Options) error { return assembly.Run(ctx, s.Settings, o) })
 }
 
-// RunMachine is Run for a machine.
+// RunMachine is like Run, for a machine: one node of each role in this process.
 func RunMachine(ctx context.Context, s *storeconfig.Machine, env Environment) error {
 	p := &process{Environment: env, nodes: s.Nodes}
 	return p.run(paxos.NodeID(s.Name), func(o assembly.Options) error {
@@ -70,6 +70,7 @@ func RunMachine(ctx context.Context, s *storeconfig.Machine, env Environment) er
 	})
 }
 
+// run makes the log of the process with this name, and calls run with the options that all its nodes share.
 func (p *process) run(name paxos.NodeID, run func(assembly.Options) error) error {
 	s := p.nodes[0]
 	log, err := logging.New(p.Log, s.LogLevel, s.LogFormat, string(name))

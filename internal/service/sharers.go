@@ -13,12 +13,12 @@ import (
 // sharersEvery is how often a learner asks the others for their volumes.
 const sharersEvery = 30 * time.Second
 
-// countLearnersOnVolume keeps counting the other learners whose data is on this learner's volume, until ctx ends. A
-// learner that stops answering stays counted.
+// countLearnersOnVolume keeps counting the other learners whose data is on this learner's volume (file system), until
+// ctx ends. They have to share its space. A learner that stops answering stays counted.
 func (n *storeNode) countLearnersOnVolume(ctx context.Context, server *routes.Server) {
 	sharers := map[paxos.NodeID]bool{}
 	for pause := volumeEvery; sleep.For(ctx, pause); pause = min(2*pause, sharersEvery) {
-		own, members := n.machine.volume.Load(), n.Configuration()
+		own, members := n.stateMachine.volume.Load(), n.Configuration()
 		if own == nil || *own == "" {
 			continue
 		}
@@ -31,6 +31,6 @@ func (n *storeNode) countLearnersOnVolume(ctx context.Context, server *routes.Se
 		maps.DeleteFunc(sharers, func(id paxos.NodeID, shares bool) bool {
 			return !shares || id == n.Settings.ID || !members.ListsLearner(id)
 		})
-		n.machine.learnersOnVolume.Store(int64(len(sharers)))
+		n.stateMachine.learnersOnVolume.Store(int64(len(sharers)))
 	}
 }

@@ -24,7 +24,7 @@ const lowDiskHistoryDivisor = 32
 // stateLimit tracks a learner's limits on the size of the state. The learner proposes its limit to the log, and the
 // state machine enforces it by refusing writes.
 type stateLimit struct {
-	own              kv.Limit
+	own              kv.Limit               // this learner's limit; the lowest limit of all learners applies
 	stored           atomic.Int64           // the approximate size of a snapshot, as of the last update
 	used, limitBytes atomic.Int64           // the size that counts against the limit, and that limit
 	cause            atomic.Pointer[string] // nil unless the state is full
@@ -93,6 +93,7 @@ func (l *stateLimit) update(machine *kv.Machine, log *logrus.Entry) bool {
 		l.diskLimit.Store(int64(disk.Limit))
 		leaderRefuses = l.shortage != ""
 	}
+	// The state machine itself refuses writes to a full state. The leader must refuse them only if this disk is short.
 	if !leaderRefuses && !machine.Full() {
 		if l.cause.Store(nil); wasFull {
 			log.Warn("the state has room again")

@@ -26,37 +26,40 @@ import (
 	"paxos/paxos"
 )
 
-// process holds what the store's nodes in one process share. It implements assembly.Application.
+// process holds what the store's nodes in one process share. It implements assembly.Application. A process runs either
+// a single node, or a machine: one node of each role.
 type process struct {
 	Environment
-	nodes  []*storeconfig.Settings
-	reader atomic.Pointer[store.Reader] // of the learner, while it runs
-	copier atomic.Pointer[copier]       // likewise
+	nodes  []*storeconfig.Settings      // of each node
+	reader atomic.Pointer[store.Reader] // answers reads from the learner's state; nil unless a learner runs
+	copier atomic.Pointer[copier]       // fetches damaged values from other learners; nil unless a learner runs
 }
 
 // storeNode is the store's part of a node, from one start until the next stop. It implements assembly.Service.
 type storeNode struct {
-	assembly.Node
-	rest.Parts
-	Settings  *storeconfig.Settings
-	process   *process
-	machine   *storeMachine       // of a learner
-	flat      *flat.Store         // a client service's store for etcd's and Consul's APIs
-	served    *metrics.OpenCounts // reads, by the learner that answered
-	frontEnds frontEnds
+	assembly.Node // what every node has: loop, role, gossip, metrics; its Host is nil unless it is part of a machine
+	rest.Parts    // what the REST API uses: Shared, Reader, Store, Learners, Logins, Catalog
+	Settings      *storeconfig.Settings
+	process       *process
+	stateMachine  *storeMachine       // nil unless the node is a learner
+	flat          *flat.Store         // a client service's store for etcd's and Consul's APIs
+	served        *metrics.OpenCounts // reads, by the learner that answered
+	frontEnds     frontEnds           // etcd's API, Consul's API and DNS
 }
 
 func (p *process) settingsOf(role paxos.RoleName) *storeconfig.Settings {
 	return p.nodes[slices.IndexFunc(p.nodes, func(s *storeconfig.Settings) bool { return s.Role == role })]
 }
 
+// Rules implements assembly.Application. The nodes of a process have the same limits.
 func (p *process) Rules() rsm.Rules { return store.Rules(store.LimitsOf(p.nodes[0])) }
 
+// Start implements assembly.Application. It adds the store's parts to a node that assembly has built.
 func (p *process) Start(built assembly.Node) (assembly.Service, error) {
 	s := p.settingsOf(built.Settings.Role)
 	n := &storeNode{Node: built, Settings: s, process: p}
 	n.Shared = &store.Node{Node: built.Node, Settings: s, Cluster: n.cluster, Version: n.Hub.Version, Tokens: n.tokens}
-	n.machine, _ = built.Machine.(*storeMachine)
+	n.stateMachine, _ = built.Machine.(*storeMachine)
 	if s.AuditLog != "" {
 		out, err := openAuditLog(s)
 		if err != nil {
@@ -66,8 +69,8 @@ func (p *process) Start(built assembly.Node) (assembly.Service, error) {
 			n.Log.WithError(err).Error("the audit log is losing lines")
 		})
 	}
-	if n.machine != nil {
-		n.machine.budget = &n.Budget
+	if n.stateMachine != nil {
+		n.stateMachine.budget = &n.Budget
 	}
 	n.addMetrics()
 	if err := n.start(); err != nil {
@@ -77,8 +80,10 @@ func (p *process) Start(built assembly.Node) (assembly.Service, error) {
 	return n, nil
 }
 
+// cluster returns the id of the node's cluster, or zero while that is unknown.
 func (n *storeNode) cluster() paxos.ClusterID { return n.Hub.Dialer.Lineage().Cluster }
 
+// tokens returns the inputs from which the keys that sign users' tokens are derived.
 func (n *storeNode) tokens() tokens.Source {
 	return tokens.Source{Cluster: n.cluster(), Version: n.Hub.Version(), Secrets: n.Gossip.Keys()}
 }
@@ -91,49 +96,55 @@ func openAuditLog(s *storeconfig.Settings) (io.WriteCloser, error) {
 	return out, nil
 }
 
+// Frontend returns the routes of the REST API.
 func (n *storeNode) Frontend() routes.Frontend { return rest.New(n.Endpoint, n.Role, n.Links, n.Parts) }
 
+// Identity returns the certificate of etcd's port, or nil if that port has none of its own.
 func (n *storeNode) Identity() *tlsnet.Identity { return n.frontEnds.identity }
 
-// start builds the parts that the front ends share: a learner's reader, or a client service's store and its client of
-// the learners.
+// start builds the parts that the front ends share, and then the front ends. A learner gets a reader of its state. A
+// client service gets a store for writes, and a client of the learners for reads.
 func (n *storeNode) start() (err error) {
 	switch n.Settings.Role {
 	case paxos.LearnerRole:
-		n.Reader = store.NewReader(n.Shared, n.machine.Machine)
+		n.Reader = store.NewReader(n.Shared, n.stateMachine.Machine)
 		n.Reader.OnQuorumRead, n.Logins = n.Measures.RecordQuorumRead, logins.New(n.Shared, n.Reader)
-		n.Reader.Losses = func() api.Losses { return n.machine.losses(n.machine.shelf.Lost()) }
-		n.Reader.Supply, n.Shared.ValueAdvice = n.machine.shelf.Supply, n.valueAdvice
-		n.guardRights()
+		// A value is lost if it is damaged in this learner's packs, and no other learner has sent a copy. An operator
+		// can list the lost values (Losses) and send one in (Supply). ValueAdvice is the hint on how to do that.
+		n.Reader.Losses = func() api.Losses { return n.stateMachine.losses(n.stateMachine.packs.Lost()) }
+		n.Reader.Supply, n.Shared.ValueAdvice = n.stateMachine.packs.Supply, n.valueAdvice
+		n.guardRights() // after a restart, serve only operators until revoked rights are revoked again
 		n.process.reader.Store(n.Reader)
 		n.process.copier.Store(newCopier(n))
 	case paxos.ClientRole:
 		n.Learners = learners.New(n.Shared, n.Hub, n.Hub.Dialer, n.served)
 		n.Learners.IsDead = n.isDead
-		if n.Host != nil {
+		if n.Host != nil { // in a machine, reads reach the learner of this process by a function call
 			n.Learners.Own = n.process.reader.Load
 		}
 		n.Store, n.Logins = store.New(n.Shared, n.Learners), logins.New(n.Shared, n.Learners)
-		n.Store.Pursues = n.Role.Session.IsPending
+		n.Store.IsPending = n.Role.Session.IsPending
 		n.flat = flat.New(flat.Options{Writes: n.Store, Source: n.Learners, Logins: n.Logins,
 			OpenState: n.Learners.OpenState, Warn: n.Log.Warnf})
 		if n.Catalog, err = n.newCatalog(); err != nil {
 			return err
 		}
 	}
-	n.Describe = n.addHealth
+	n.Describe = n.addHealth // adds the store's fields to /health
 	n.logConnectionLimit()
-	n.findInjectedFaults()
+	n.findInjectedFaults() // only in a cluster of paxosctl local, which can simulate network cuts
 	n.listenForFrontEnds()
 	return n.makeFrontEnds()
 }
 
+// addHealth adds the store's fields to the answer of /health.
 func (n *storeNode) addHealth(h *api.Health) {
 	if n.Catalog != nil {
 		if err := n.Catalog.Problem(); err != nil {
 			h.Discovery = err.Error()
 		}
 	}
+	// Crowded lists the resources, such as memory, that are in short supply.
 	if h.Listeners, h.Crowded = n.frontEnds.listeners, n.crowdedShares(); n.flat != nil {
 		h.RefusedReads = n.flat.RefusedReads()
 	}
@@ -142,28 +153,31 @@ func (n *storeNode) addHealth(h *api.Health) {
 	if n.Reader != nil {
 		h.Users = n.Reader.UsersState()
 	}
-	if n.machine != nil && h.Disk != nil {
-		n.machine.lost.Load().describe(h.Disk)
-		if volume := n.machine.volume.Load(); volume != nil {
+	if n.stateMachine != nil && h.Disk != nil {
+		n.stateMachine.lost.Load().describe(h.Disk)
+		if volume := n.stateMachine.volume.Load(); volume != nil {
 			h.Disk.Volume = *volume
 		}
-		limit := &n.machine.limit
+		limit := &n.stateMachine.limit
+		// StateFull says why the state is over its limit, or is "".
 		h.Disk.State, h.Disk.StateFull = paxos.Number(limit.stored.Load()), limit.why()
 		h.Limits.StateBytes, h.Limits.UsedBytes = paxos.Number(limit.limitBytes.Load()), paxos.Number(limit.used.Load())
 		h.Limits.DiskBytes = paxos.Number(limit.diskLimit.Load())
 		h.Limits.DiskUsedBytes = paxos.Number(limit.diskUsed.Load())
+		// The limits above are the cluster's, which are the lowest of all learners. These two are this learner's own.
 		h.Limits.OwnStateBytes = paxos.Number(limit.ownMemory.Load())
 		h.Limits.OwnDiskBytes = paxos.Number(limit.ownDisk.Load())
 	}
 }
 
+// Run runs the node's background tasks beside its loop, until ctx ends.
 func (n *storeNode) Run(ctx context.Context, server *routes.Server) {
 	var running sync.WaitGroup
 	defer running.Wait()
 	for _, run := range n.frontEnds.tasks {
 		running.Go(func() { run(ctx, server) })
 	}
-	if n.machine != nil {
+	if n.stateMachine != nil {
 		running.Go(func() { n.watchVolume(ctx) })
 		running.Go(func() { n.countLearnersOnVolume(ctx, server) })
 		running.Go(func() { n.repairValues(ctx) })
@@ -171,12 +185,13 @@ func (n *storeNode) Run(ctx context.Context, server *routes.Server) {
 	if n.Store != nil {
 		running.Go(func() { n.enforceClosedClusters(ctx) })
 	}
-	if n.Host == nil {
+	if n.Host == nil { // a machine reports once for all its nodes, in RunMachine
 		running.Go(func() { n.process.reportToSystemd(ctx, server, n.Log) })
 	}
-	n.followFaults(ctx)
+	n.followFaults(ctx) // applies the simulated network cuts of paxosctl local; elsewhere it returns at once
 }
 
+// Close releases what Start has built. It clears the process's reader and copier only if they are this node's.
 func (n *storeNode) Close() {
 	n.process.reader.CompareAndSwap(n.Reader, nil)
 	if c := n.process.copier.Load(); c != nil && c.node == n {

@@ -16,10 +16,10 @@ import (
 
 // healthChecker has the health checks of a node or of a machine.
 type healthChecker interface {
-	CheckLive() error
-	CheckReady(context.Context) error
-	CheckRoom(context.Context) error
-	Judge(context.Context) routes.WriteStatus
+	CheckLive() error                         // fails if the process is stuck
+	CheckReady(context.Context) error         // fails if it cannot serve yet
+	CheckRoom(context.Context) error          // fails if an acceptor's disk is full
+	Judge(context.Context) routes.WriteStatus // says whether the cluster can serve writes
 }
 
 const (
@@ -51,6 +51,7 @@ func (e Environment) reportToSystemd(ctx context.Context, h healthChecker, log *
 	}
 }
 
+// systemdState returns the lines to send to systemd. A live process pings the watchdog even while it is not ready.
 func systemdState(ctx context.Context, h healthChecker) (state string, ready bool) {
 	status := func(err error) string { return "STATUS=" + strings.ReplaceAll(err.Error(), "\n", "; ") }
 	if err := h.CheckLive(); err != nil {

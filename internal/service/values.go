@@ -16,7 +16,8 @@ import (
 // packsPerSnapshot derives the size of a pack from --snapshot-bytes, so that a pack has room for the log of two saves.
 const packsPerSnapshot = 4
 
-// NewShelf implements assembly.Shelver. The shelf manages the packs, and the keeper the snapshots.
+// NewShelf returns the manager of a learner's packs, which package snapshot calls a shelf. keeper holds the options of
+// the snapshot writer, whose directory the packs share. NewShelf implements assembly.Shelver.
 func (p *process) NewShelf(keeper snapshot.Options, log *logrus.Entry) snapshot.Shelf {
 	return packs.New(packs.Options{
 		FS:        keeper.FS,
@@ -25,6 +26,7 @@ func (p *process) NewShelf(keeper snapshot.Options, log *logrus.Entry) snapshot.
 		PackBytes: int64(p.settingsOf(paxos.LearnerRole).SnapshotBytes / packsPerSnapshot),
 		Room:      keeper.Room,
 		Warn:      func(err error) { log.Warnf("a pack has a flaw: %v", err) },
+		// Copies yields the candidates with which a damaged value may be repaired.
 		Copies: func(h kv.Head) iter.Seq[string] {
 			return func(yield func(string) bool) {
 				if c := p.copier.Load(); c != nil {
@@ -41,8 +43,8 @@ func (m *storeMachine) wantsDisk() bool {
 	case storeconfig.ValuesOnDisk:
 		return !m.OnDisk() && m.mayMoveValues()
 	case storeconfig.ValuesAuto:
-		// The move cannot be undone, so if the disk has no room for growth, the operator must decide. So too in a
-		// cluster that an earlier release created, whose id is not marked.
+		// The move cannot be undone, so if the disk has no room for growth, the operator must decide. The same holds in
+		// a cluster that an earlier release created, which is recognised by an id without a mark (see paxos/mark.go).
 		return m.disk.Cluster().IsMarked() && m.ShouldMoveValues() && m.DiskRoom().Used <= m.limit.own.DiskBytes/2 &&
 			m.mayMoveValues()
 	}

@@ -20,12 +20,11 @@ import (
 )
 
 // This file keeps a learner's packs within its volume, the file system of its data directory. A save is a snapshot,
-// which writes new values to packs and frees old ones. The keeper writes the snapshots, and the shelf manages the
-// packs.
+// which writes new values to packs and frees old ones. The keeper is the part of the node that writes the snapshots.
 
 const (
-	volumeEvery  = time.Second
-	unknownBytes = 1 << 50 // the assumed size of a file system that reports none
+	volumeEvery  = time.Second // how often the volume is checked
+	unknownBytes = 1 << 50     // the assumed size of a file system that reports none
 	// One copy of the state may take 1/volumeDivisor of the volume. Another learner's copy takes as much during a
 	// transfer, and the rest is for overwritten values and a machine's journal.
 	volumeDivisor = 3
@@ -44,17 +43,18 @@ const (
 
 // watchVolume keeps a learner's packs within its volume, until ctx ends.
 func (n *storeNode) watchVolume(ctx context.Context) {
-	m, files := n.machine, &budget.Hold{Account: n.Budget.Files, Caller: "packs"}
+	m, files := n.stateMachine, &budget.Hold{Account: n.Budget.Files, Caller: "packs"}
 	defer files.Release()
 	var saves extraSaves
 	var releaser memoryReleaser
 	for held := int64(0); ; {
-		stats, keeper := m.shelf.Stats(), m.disk.Keeper.Stats()
+		stats, keeper := m.packs.Stats(), m.disk.Keeper.Stats()
+		// Charge the open packs to the process's budget of files. Force adds the increase, and Return the decrease.
 		files.Force(stats.Files - held)
 		files.Return(held - stats.Files)
 		held = stats.Files
 		releaser.update(stats)
-		lost := m.shelf.Lost()
+		lost := m.packs.Lost()
 		space, err := n.process.Disk.SpaceOf(n.Settings.Data)
 		if err != nil {
 			n.Log.WithError(err).Debug("the size of the volume is unknown") // the next save ends the node
@@ -75,15 +75,16 @@ func (n *storeNode) watchVolume(ctx context.Context) {
 	}
 }
 
-// fitVolume derives the learner's limit from its volume, and records whether space is low. It runs in the loop.
+// fitVolume derives the learner's limit from its volume, and records whether space is low. noRoom says that the last
+// snapshot did not fit. It runs in the loop.
 func (n *storeNode) fitVolume(space wal.Space, noRoom bool) {
-	m, s := n.machine, n.Settings
+	m, s := n.stateMachine, n.Settings
 	space = cmp.Or(space, wal.Space{Free: unknownBytes})
 	members := m.Members()
 	members.Configuration = cmp.Or(members.Configuration, s.Seeds().Unformed()) // a restored state has none at first
 	size, copies := space.Used+space.Free, int64(packs.Copies(members))
 	m.volume.Store(&space.Volume)
-	unshared := size / volumeDivisor / copies
+	unshared := size / volumeDivisor / copies // the limit if no other learner uses the volume
 	// A store may have grown while it had the volume to itself, and a restart must not make it refuse writes.
 	m.storedAtStart = cmp.Or(m.storedAtStart, 1+int64(m.DiskRoom().Used))
 	share := max(unshared/(1+m.learnersOnVolume.Load()), min(unshared, m.storedAtStart+m.storedAtStart/growthDivisor))
@@ -126,7 +127,7 @@ func (m *storeMachine) CheckLearners(wanted []paxos.NodeID) error {
 		return nil
 	}
 	room := m.DiskRoomAt(wanted)
-	fitsHere := m.shelf.DiskBytes()+int64(m.limit.reserve) <= m.free || !slices.Contains(wanted, m.limit.own.Learner)
+	fitsHere := m.packs.DiskBytes()+int64(m.limit.reserve) <= m.free || !slices.Contains(wanted, m.limit.own.Learner)
 	if room.Limit /= 2; fitsHere && !room.Exceeded(false) {
 		return nil
 	}
@@ -138,7 +139,7 @@ func (m *storeMachine) CheckLearners(wanted []paxos.NodeID) error {
 // CheckNewLearner refuses a learner whose limits would stop all writes as soon as it is a member.
 func (m *storeMachine) CheckNewLearner(id paxos.NodeID, limits api.Limits) error {
 	check := func(room kv.Room, own paxos.Number) error {
-		// A full store may replace a machine.
+		// Only a limit below the cluster's is a reason to refuse, so that a full store can still replace a machine.
 		lowers := room.Limit == 0 || int(own) < room.Limit-room.Limit/jitterDivisor
 		if room.Limit, room.Used = int(own), room.Used-room.History; lowers && room.Exceeded(false) {
 			return fmt.Errorf("the state has %d bytes, and %s allows %d at %s", room.Used, room.Flag, room.Limit, id)
@@ -160,11 +161,11 @@ type packsState struct {
 }
 
 // needsCleanup reports whether an extra snapshot should repair the packs or remove their garbage (NeedsSave). An extra
-// snapshot counts as a regular snapshot, and lets the acceptors truncate. So a little garbage that an interim snapshot
-// has left waits for the next save.
-func needsCleanup(shelf packs.Stats, keeper snapshot.Stats) bool {
-	garbage := shelf.DiskBytes - shelf.KeptBytes*int64(shelf.Copies)
-	return shelf.NeedsRepair || shelf.NeedsSave && (keeper.Newest == keeper.Last || garbage > packs.DefaultPackBytes)
+// snapshot counts as a regular snapshot, and lets the acceptors truncate. So if the newest snapshot is an interim one
+// (keeper.Newest is not keeper.Last), a little garbage waits for the next save.
+func needsCleanup(stats packs.Stats, keeper snapshot.Stats) bool {
+	garbage := stats.DiskBytes - stats.KeptBytes*int64(stats.Copies)
+	return stats.NeedsRepair || stats.NeedsSave && (keeper.Newest == keeper.Last || garbage > packs.DefaultPackBytes)
 }
 
 // maxFutileSaves is how many extra saves in a row may change nothing. Removing a pack takes three saves: the first

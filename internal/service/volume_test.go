@@ -37,7 +37,7 @@ func TestExtraSavesEndWithoutProgress(t *testing.T) {
 // The id of a cluster that this release created is marked. Only such a cluster moves large values to disk by itself.
 func TestValuesMoveToDiskAutomaticallyOnlyInANewCluster(t *testing.T) {
 	for cluster, want := range map[paxos.ClusterID]bool{{7}: false, paxos.ClusterID{7}.Marked(): true} {
-		m := buildNode(t, paxos.LearnerRole).machine
+		m := buildNode(t, paxos.LearnerRole).stateMachine
 		testutil.Must(t, m.disk.Adopt(cluster))
 		m.free, m.limit.own.DiskBytes = 6<<30, 1<<30
 		apply := func(command any) {

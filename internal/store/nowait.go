@@ -34,7 +34,7 @@ func (u *noWaitTracker) add(c *inflightCommand, sequence paxos.Sequence) {
 func (u *noWaitTracker) releaseSettled() bool {
 	u.mu.Lock()
 	defer u.mu.Unlock()
-	for len(u.list) > 0 && !u.store.Pursues(u.list[0].sequence) {
+	for len(u.list) > 0 && !u.store.IsPending(u.list[0].sequence) {
 		u.list[0].leave(true)
 		u.list = u.list[1:]
 	}

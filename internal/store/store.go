@@ -43,9 +43,9 @@ type Call struct {
 type Store struct {
 	*Node
 	Reads Reads // reads from the learners
-	// Pursues reports whether the session still has a command in flight (see session.Session.IsPending). Set it before
-	// the first command.
-	Pursues func(paxos.Sequence) bool
+	// IsPending reports whether the session still has a command in flight (see session.Session.IsPending). Set it
+	// before the first command.
+	IsPending func(paxos.Sequence) bool
 
 	window  *window
 	batcher *batcher
@@ -54,7 +54,7 @@ type Store struct {
 
 // New returns a store for a node whose loop runs a client service's session.
 func New(n *Node, reads Reads) *Store {
-	s := &Store{Node: n, Reads: reads, Pursues: func(paxos.Sequence) bool { return false }, batcher: newBatcher(n),
+	s := &Store{Node: n, Reads: reads, IsPending: func(paxos.Sequence) bool { return false }, batcher: newBatcher(n),
 		window: newWindow(n.Budget.Shares.Session / 2), waiters: sync.Pool{New: newCommandWaiter}}
 	s.window.noWait.store, s.batcher.bypass.maxSize = s, n.Budget.Shares.Session/8
 	return s

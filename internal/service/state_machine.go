@@ -16,22 +16,22 @@ import (
 )
 
 // storeMachine is the store's state machine, with this learner's limits on its history and its size. It implements
-// node.Machine.
+// node.Machine, the interface of state machines.
 type storeMachine struct {
 	*kv.Machine
-	disk    *node.LearnerDisk
-	shelf   *packs.Shelf
+	disk    *node.LearnerDisk // the learner's data directory
+	packs   *packs.Shelf      // manages the files of values
 	log     *logrus.Entry
 	history kv.History // how much history to keep
-	values  string     // --values
+	values  string     // --values: whether to keep the values in memory or on disk
 	// limit tracks the size of the state against its limits. rights records the revision of the users on disk.
 	limit  stateLimit
 	rights rightsFile
 	budget *budget.Budget // nil until the node starts
 
-	missing chan *kv.MissingError // capacity 1; the value that the next slot needs
-	awaited awaitedValue
-	lost    atomic.Pointer[lostKeys]
+	missing chan *kv.MissingError    // capacity 1; passes the damaged value that the next slot needs to repairValues
+	awaited awaitedValue             // that value, and its slot
+	lost    atomic.Pointer[lostKeys] // the keys whose values no learner could supply, for /health
 
 	volume           atomic.Pointer[string] // the volume's id (wal.Space.Volume)
 	learnersOnVolume atomic.Int64           // other learners on that volume
@@ -43,12 +43,13 @@ type storeMachine struct {
 	obstacle  string // why --values disk has had no effect, as last logged
 }
 
+// NewMachine returns a learner's empty state machine.
 func (p *process) NewMachine(disk *node.LearnerDisk, log *logrus.Entry) node.Machine {
 	s := p.settingsOf(paxos.LearnerRole)
 	m := &storeMachine{
 		Machine: kv.New(kv.Options{SnapshotBytes: s.SnapshotBytes, SnapshotSlots: s.SnapshotSlots}),
 		disk:    disk,
-		shelf:   disk.Shelf.(*packs.Shelf),
+		packs:   disk.Shelf.(*packs.Shelf),
 		log:     log,
 		values:  s.Values,
 		rights:  rightsFile{disk: disk, log: log},
@@ -57,7 +58,7 @@ func (p *process) NewMachine(disk *node.LearnerDisk, log *logrus.Entry) node.Mac
 	}
 	m.lost.Store(&lostKeys{})
 	m.limit.own = kv.Limit{Learner: s.ID, Bytes: int(s.StateBytes()), Compacts: s.HistoryBytes > 0}
-	m.limit.own.DiskBytes = int(s.StoredLimit) // see fitVolume
+	m.limit.own.DiskBytes = int(s.StoredLimit) // fitVolume derives it from the volume if the flag is not set
 	m.limit.limitBytes.Store(s.StateBytes())
 	return m
 }
@@ -80,6 +81,7 @@ func (m *storeMachine) Chores(now paxos.LogTime) [][]byte {
 	if m.wantsDisk() {
 		bodies = append(bodies, kv.Encode(kv.MoveValues{}))
 	}
+	// Ordinary compaction keeps the last revision, with all that it deleted. If space is short, that goes too.
 	if forget := m.CompactLastRevision(); forget != nil && (m.disk.Keeper.Stats().NoRoom || m.isNearlyFull()) {
 		bodies = append(bodies, forget)
 	}
@@ -111,6 +113,7 @@ func (m *storeMachine) Apply(entry paxos.Entry) ([]paxos.Outcome, error) {
 // compaction.
 func hitChoreFailpoints(bodies [][]byte, onExpire, onCompact string) {
 	hit := func(name string, chore any) {
+		// A body's first two bytes are the format's version and the command's type.
 		isChore := func(b []byte) bool { return bytes.HasPrefix(b, kv.Encode(chore)[:2]) }
 		if failpoint.IsEnabled() && slices.ContainsFunc(bodies, isChore) {
 			failpoint.Hit(name)
