@@ -130,7 +130,7 @@ func (c *Client) LeaderAmong(ctx context.Context, addresses []string) (Leader, e
 	return best, &callError{ErrUnavailable, fmt.Errorf("no proposer leads: %s", strings.Join(reasons, "; "))}
 }
 
-// Initialised is the result of [Client.Initialise].
+// Initialised says how far [Client.Initialise] has got in creating the cluster.
 type Initialised struct {
 	// Progress is "forming" (call again), "done", or "already" (the cluster existed, and nothing changed).
 	Progress string          `json:"progress"`

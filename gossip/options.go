@@ -26,8 +26,8 @@ type Options struct {
 	// Bind is the host:port to listen on, for TCP and UDP. Port 0 lets the system choose. The
 	// default is DefaultPort on all IPv4 addresses.
 	Bind string
-	// Advertise is the host:port that other nodes use; port 0 means the bound port. The default is
-	// Bind, or the machine's private address if Bind is 0.0.0.0. A pod advertises its own IP.
+	// Advertise is the host:port that other nodes use; port 0 means the bound port. The default is Bind, or the host's
+	// private address if Bind is 0.0.0.0. A pod advertises its own IP.
 	Advertise string
 	// REST is the advertised host:port of this node's HTTP API.
 	REST string
@@ -58,7 +58,7 @@ type Options struct {
 	RejoinInterval time.Duration
 	// Log is the operator's log; nil logs nothing. It is called from one goroutine and may be slow.
 	Log Log
-	// Fast detects failures sooner. Use it for nodes on one machine.
+	// Fast detects failures sooner. Use it for nodes on one host.
 	Fast bool
 	// Network has the sockets and the resolver; nil stands for the operating system's.
 	Network *network.Network
@@ -93,7 +93,7 @@ func (o Options) check() error {
 	return nil
 }
 
-// memberlistConfig returns memberlist's settings for a LAN or, with Fast, for one machine.
+// memberlistConfig returns memberlist's settings for a LAN or, with Fast, for one host.
 func (o Options) memberlistConfig() *memberlist.Config {
 	c := memberlist.DefaultLANConfig()
 	c.PushPullInterval = 15 * time.Second
@@ -102,7 +102,7 @@ func (o Options) memberlistConfig() *memberlist.Config {
 		c.ProbeInterval = 500 * time.Millisecond
 		c.PushPullInterval = 5 * time.Second
 		c.SuspicionMaxTimeoutMult = 3 // a suspect is dead after 4.5 s at most, among up to ten nodes
-		c.RetransmitMult = 4          // as on a LAN, because test machines are busy
+		c.RetransmitMult = 4          // as on a LAN, because the hosts that run tests are busy
 	}
 	c.TCPTimeout = streamTimeout
 	c.Label = o.Label

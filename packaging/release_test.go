@@ -92,7 +92,9 @@ func main() {
 }
 `
 
-func TestInstallAndImportByTheModulesName(t *testing.T) {
+// The test publishes a copy of the repository as version v1.0.0 of moduleName, in a directory that serves as a Go
+// module proxy. From there it installs paxosctl, and builds a program that imports the client.
+func TestInstallAndImportFromAModuleProxy(t *testing.T) {
 	tree, proxy, dir := renamedTree(t), t.TempDir(), t.TempDir()
 	versions := filepath.Join(proxy, moduleName, "@v")
 	testutil.Must(t, os.MkdirAll(versions, 0o755),

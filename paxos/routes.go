@@ -139,8 +139,9 @@ func (r *Routes) Confirm(leader NodeID) {
 
 func (r *Routes) isRecent(e RouteReply) bool { return r.tick-e.Tick < routeProbes*r.interval }
 
-// choose finds the best route. Of two leaders it takes the one that answered last. Of two equally long detours it
-// keeps the one in use, because a change can reorder commands, and the leader drops an attempt that was overtaken.
+// choose finds the best route: the recent one with the fewest hops. Of two proposers that both claim to lead, it takes
+// the one that answered last. Of two equally long routes through other proposers, it keeps the one in use. After a
+// switch, a command that is sent again could overtake an earlier attempt, which the leader would then drop.
 func (r *Routes) choose() {
 	var best RouteReply
 	for _, e := range r.replies {

@@ -49,7 +49,7 @@ type Freshness struct {
 	SessionToken string `json:"session_token"`
 }
 
-// Got is the result of Client.Get.
+// Got is a key with its value, and how fresh the read was. Client.Get returns it.
 type Got struct {
 	KV
 	Freshness

@@ -36,7 +36,7 @@ type HealthCheck struct {
 	Output string `json:"output,omitempty"`
 }
 
-// Services is the result of Client.Services.
+// Services lists registered instances of services. Client.Services returns it.
 type Services struct {
 	Revision  paxos.Number `json:"revision"`
 	Instances []Instance   `json:"instances"` // sorted by name, node and ID

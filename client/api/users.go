@@ -6,7 +6,7 @@ import (
 	"paxos/paxos"
 )
 
-// Login is the result of Client.Login.
+// Login describes an authenticated user and their token. Client.Login returns it.
 type Login struct {
 	// Enabled reports whether authentication is enabled. If not, the other fields are empty.
 	Enabled bool   `json:"enabled"`
@@ -19,7 +19,7 @@ type Login struct {
 	Expires time.Time `json:"expires,omitzero"`
 }
 
-// Auth is the result of Client.Auth.
+// Auth says whether authentication is enabled, and who the caller is. Client.Auth returns it.
 type Auth struct {
 	Enabled  bool         `json:"enabled"`
 	Revision paxos.Number `json:"revision"` // counts changes of users and roles

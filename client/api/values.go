@@ -7,7 +7,7 @@ import (
 	"paxos/paxos"
 )
 
-// Sent is the result of Client.Send.
+// Sent says where in the log Client.Send has put a value.
 type Sent struct {
 	// Slot and Position locate the value in the log. A send repeated under the same key returns the
 	// place of the first.
@@ -152,7 +152,7 @@ func (f Freshness) Coverage() (token string, below paxos.Slot) { return f.Sessio
 // Coverage returns the session token and a slot. A read with that token sees all slots below that slot.
 func (c Command) Coverage() (token string, below paxos.Slot) { return c.SessionToken, c.Slot + 1 }
 
-// Compacted is the result of Client.Compact.
+// Compacted says how much history is left after Client.Compact.
 type Compacted struct {
 	// Revision is the store's revision, and Compacted the oldest one that can still be read.
 	Revision  paxos.Number `json:"revision"`

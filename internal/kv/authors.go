@@ -8,8 +8,8 @@ import (
 	"sort"
 )
 
-// Author says who made a revision. Authors are not part of the replicated state: a machine knows them only for the
-// revisions that it has applied itself.
+// Author says who made a revision. Authors are not part of the replicated state: a learner knows them only for the
+// revisions that it has applied itself, and not for those that it got in a snapshot.
 type Author struct {
 	User     string // "" if the caller gave no name
 	IsExpiry bool   // a lease ran out
@@ -79,6 +79,8 @@ func (v *View) LastChanges(s Span, above Revision, limit int) (groups []ChangeGr
 func (s *store) changesBackward(span Span, first Revision) iter.Seq[*change] {
 	return func(yield func(*change) bool) {
 		if (span.End == "" || span.End == span.Key+"\x00") && !isAnnotation(span.Key) {
+			// The span is one key, so follow that key's own changes. Start at its current value or, if the key is
+			// deleted, at its last entry in the index of old changes (lastMark).
 			c := cmp.Or(s.get(span.Key), s.lastMark(span.Key, math.MaxUint64))
 			for ; c != nil && c.mod >= first && yield(c); c = s.previousChange(c) {
 			}

@@ -20,7 +20,7 @@ type budget struct {
 	visits         int // keys that it may still visit
 	loads          int // bytes of values on disk that it may still use
 	maxResultBytes int
-	flat           bool // the command is from the etcd or Consul front end, and skips the store's own keys
+	flat           bool // the command is a Flat (from etcd's or Consul's API), whose spans skip hidden keys
 
 	deferred *Loads // collects the disk reads of a View; nil for a command
 }
@@ -31,8 +31,8 @@ func newBudget(bytes, visits int, flat bool) budget {
 	return budget{resultBytes: bytes, visits: visits, loads: maxLoads, maxResultBytes: bytes, flat: flat}
 }
 
-// If values are on disk, a command may compare, sort, extend or keep maxLoads bytes of them. Each counts at least as
-// minLoad, which is what the disk reads.
+// If values are on disk, a command may load at most maxLoads bytes of them, to compare, sort, append to or keep them. A
+// smaller value counts as minLoad bytes, because the disk reads at least that much.
 const (
 	maxLoads = 64 << 20
 	minLoad  = 4 << 10

@@ -17,7 +17,9 @@ func TestFalseGoneHintsUnseatALeaderOnlyAtAQuorum(t *testing.T) {
 			unseated := 0
 			for seed := uint64(1); seed <= 20; seed++ {
 				w, leader := newWorldWithLeader(t, seed)
-				w.links[leader.number][0].cuts++ // or the leader's next heartbeat cancels the hint
+				// Cut the links from the leader to the first two acceptors (hosts 0 and 1) for a while. Otherwise the
+				// leader's next heartbeat would cancel the hint.
+				w.links[leader.number][0].cuts++
 				w.links[leader.number][1].cuts++
 				for range 3 {
 					for _, to := range w.hosts[:misinformed] {

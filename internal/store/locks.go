@@ -24,7 +24,7 @@ type Place struct {
 	Held bool
 }
 
-// PlaceResult is the result of a command about a place.
+// PlaceResult is a place in the queue of a lock or an election, after a command about that place.
 type PlaceResult struct {
 	Place
 	Command  serve.Command

@@ -142,7 +142,7 @@ func (s *Store) CurrentRevision(ctx context.Context, call Call, key string) kv.R
 	return a.Responses[0].KVs[0].Mod
 }
 
-// SendResult is the result of Send.
+// SendResult identifies the command with which Send has appended a value, and its revision.
 type SendResult struct {
 	Command  serve.Command
 	Pending  bool        // the caller did not wait for the outcome

@@ -7,8 +7,8 @@ import (
 	"paxos/paxos"
 )
 
-// ReadsProtocol is the value of the Upgrade header that opens a stream of reads at a learner. Reads go to the learner,
-// and Answers come back.
+// ReadsProtocol is the value of the HTTP Upgrade header that turns a connection to a learner into a stream of reads. On
+// that stream the caller sends Read frames, and the learner replies to each with an Answer frame.
 const ReadsProtocol = "x-paxos-reads/1"
 
 // The kinds of frames on a stream of reads. Their numbers differ from those on the stream of commands.

@@ -8,17 +8,18 @@ import (
 	"paxos/paxos"
 )
 
-// The journal has a vote in slot 5, a second vote, and a truncation below slot 5. checkTruncation says whether the
-// first writes may be missing from the disk.
-func TestOnlyAReplacedVoteAboveTheFloorMayBeTruncated(t *testing.T) {
+// The journal has three writes: a vote in slot 5, a second vote, and a record that raises the floor to slot 5.
+// Truncation then deletes writes from the start of the journal. checkTruncation, the crash test's check of that, must
+// allow the loss of a vote at or above the floor only if a later vote in the same slot has replaced it.
+func TestCheckTruncationAllowsLosingOnlyReplacedVotes(t *testing.T) {
 	voteIn := func(slot paxos.Slot) atomicWrite {
 		return atomicWrite{records: []paxos.Record{paxos.AcceptedRecord{Proposals: []paxos.Proposal{{Slot: slot}}}}}
 	}
 	floor := atomicWrite{records: []paxos.Record{paxos.FloorRecord{Floor: 5}}}
 	for name, c := range map[string]struct {
 		second  paxos.Slot // the slot of the second vote
-		missing int        // number of writes
-		allowed bool
+		missing int        // how many writes are deleted from the start of the journal
+		allowed bool       // whether checkTruncation must accept that
 	}{
 		"a replaced vote":        {5, 1, true},
 		"the replacing vote too": {5, 2, false},

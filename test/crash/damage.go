@@ -152,7 +152,8 @@ func (dmg damage) apply(to *memfs.Disk) (*memfs.Disk, error) {
 			}
 			continue
 		}
-		if err := d.Remove(name); err != nil && !errors.Is(err, fs.ErrNotExist) { // its name was not durable
+		// The file may be gone already: the crash above drops a file whose directory entry was never synced.
+		if err := d.Remove(name); err != nil && !errors.Is(err, fs.ErrNotExist) {
 			return nil, err
 		}
 	}

@@ -18,7 +18,7 @@ type watchQuery struct {
 	span kv.Span
 }
 
-// watchResult is the result of a query.
+// watchResult holds the events that a watchQuery has found, or the code of its failure.
 type watchResult struct {
 	Failure string
 	Events  []kv.Event

@@ -30,8 +30,9 @@ type Options struct {
 	// Heartbeats lets leaders send heartbeats. Finish lets a learner ask a leader to propose all slots again.
 	Heartbeats bool
 	Finish     bool
-	// Learner makes the learner's state a part of the cluster's state. Without it, a new learner receives all votes of
-	// every state in a few orders.
+	// Learner makes the search explore the learner like any other node, with each order in which votes can reach it.
+	// Without it the search is smaller: whenever a vote is sent, a fresh learner gets all votes so far in a few orders,
+	// and what it applies is checked.
 	Learner bool
 	// Lives makes acceptors' messages carry their life: the count of their starts and records. Without it, all messages
 	// carry the same life, so even a late message from before a restart is accepted.

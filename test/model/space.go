@@ -14,7 +14,7 @@ import (
 // argument.
 const (
 	stepMessage         = iota << 28 // a message arrives: message ID<<2 | number of the sender
-	stepCrashBeforeSend              // likewise, but the acceptor crashes before it sends
+	stepCrashBeforeSend              // a message arrives, but the acceptor crashes before it sends
 	stepCrash                        // a node crashes and restarts
 	stepCampaign                     // a proposer campaigns; campaignStep has the argument's layout
 	stepSubmit                       // a client submits a command

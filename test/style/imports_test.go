@@ -92,9 +92,9 @@ var tiers = [][]string{
 	{"test/bench/run"},
 	{"test/bench"},
 	{"test/etcd"},                           // its own module: nothing may import it, and it may use etcd
-	{"test/foreign/memory", "test/foreign"}, // likewise, for third-party tests
-	{"test/manifests"},                      // likewise, for manifests and alert rules
-	{"packaging"},                           // likewise, for the release tools
+	{"test/foreign/memory", "test/foreign"}, // its own module, for third-party tests
+	{"test/manifests"},                      // its own module, for manifests and alert rules
+	{"packaging"},                           // its own module, for the release tools
 }
 
 // purePackages lists the protocol's deterministic packages: same input, same output.

@@ -15,7 +15,7 @@ const (
 	maxFileLines     = 400
 
 	maxPackageFiles = 25   // for each package in sizeLimitedDirs, without tests
-	maxPackageLines = 4000 // likewise
+	maxPackageLines = 4000 // for the same packages, without tests
 )
 
 // The limits keep the packages of REST and of the store small.

@@ -53,7 +53,7 @@ func showCommand(env *cli.Env, cmd *cobra.Command,
 	return cmd
 }
 
-// Command returns the command auth.
+// Command returns the command auth. To enable authentication is also called to enable users.
 func Command(env *cli.Env) *cobra.Command {
 	return cli.Group(&cobra.Command{
 		Use: "auth", Short: "Enables and disables authentication.",
@@ -88,6 +88,7 @@ func authEnable(env *cli.Env) *cobra.Command {
 	return changeCommand(env, cmd, "users are enabled",
 		func(ctx context.Context, p *cli.Cluster, _ []string) (changed client.UsersChanged, err error) {
 			plain := !p.Secure && p.Kube == nil
+			// Without a password, root can log in only with a certificate, which needs TLS.
 			if *withRoot && plain {
 				return changed, exit.Errorf(exit.Usage, "without TLS, run paxosctl user add root, which sets one",
 					"--add-root needs TLS, because root gets no password")
@@ -116,6 +117,7 @@ func addRoot(ctx context.Context, env *cli.Env, p *cli.Cluster) error {
 		return err
 	}
 	if _, err = p.AddUser(ctx, root, ""); errors.Is(err, client.ErrConflict) {
+		// root exists already. While users were disabled, anybody could have set its password, or added other users.
 		env.Warn("removing root's password, which anybody could have set; check paxosctl user list for strangers")
 		_, err = p.SetPassword(ctx, root, "")
 	}

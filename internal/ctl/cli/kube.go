@@ -173,24 +173,26 @@ func kubeFailure(err error) error {
 // CheckProxy returns an error if a failure of the API server prevented asking any node. With strict, it is enough that
 // one node could not be asked. Callers that draw conclusions from a node's silence need that.
 func CheckProxy(st diagnose.Status, strict bool) error {
-	var general, lost *kube.Error
-	asked := false
+	// clusterErr is a failure that concerns all nodes, such as a refusal by the API server. noAnswerErr is that of a
+	// request that was sent to one node, and got no answer.
+	var clusterErr, noAnswerErr *kube.Error
+	asked := false // some request reached its node, or found that the node is down
 	for _, n := range st.Nodes {
 		switch kubeErr := proxyError(n.Err); {
 		case kubeErr == nil, kubeErr.Kind == kube.NodeDown:
 			asked = true
 		case kubeErr.AffectsCluster():
-			general = kubeErr
+			clusterErr = kubeErr
 		default:
-			lost = kubeErr // blame the proxy only if all nodes fail
+			noAnswerErr = kubeErr // blame the proxy only if all nodes fail
 		}
 	}
 	switch {
-	case general != nil && (strict || !asked):
-		return kubeFailure(general)
-	case lost != nil && !asked:
+	case clusterErr != nil && (strict || !asked):
+		return kubeFailure(clusterErr)
+	case noAnswerErr != nil && !asked:
 		return exit.Errorf(exit.Unavailable, "no node answered through the API server: if kubectl get pods "+
-			"works, the server's proxy may not reach the nodes (NetworkPolicies)", "%s", lost.Detail)
+			"works, the server's proxy may not reach the nodes (NetworkPolicies)", "%s", noAnswerErr.Detail)
 	}
 	return nil
 }

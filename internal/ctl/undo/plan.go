@@ -41,7 +41,7 @@ type item struct {
 	mayBeApplied      bool                  // an earlier attempt to write the key may have been applied
 }
 
-// plan is the result of a comparison.
+// plan lists the keys in which the running store differs from the old state that is being restored.
 type plan struct {
 	items          []item // sorted by key; equal keys are only counted
 	equal          int

@@ -38,7 +38,8 @@ func TestParseNameAcceptsOnlyArchiveNames(t *testing.T) {
 	}
 }
 
-// withTimeline assigns files to a timeline, which is one continuous log, and gives them an era, the hash of that log.
+// withTimeline sets the timeline id and the era of files, and returns them as a catalog. A timeline is a series of
+// files that form one continuous log. An era is a hash that identifies the log up to a file's last slot.
 func withTimeline(id, era string, files ...*File) Catalog {
 	for _, f := range files {
 		f.ID, f.Era = id, era

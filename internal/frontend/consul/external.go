@@ -87,19 +87,19 @@ func (s *Server) registerExternal(ctx context.Context, r *request) (answer, erro
 	e := catalog.ExternalRegistration{Checks: map[string][]catalog.StaticCheck{}}
 	var (
 		service *externalService
-		last    *externalCheck
+		single  *externalCheck // the field Check; a request may have it as well as the list Checks
 		checks  []*externalCheck
 	)
 	err := fieldMap{
 		"Node": &e.Node.Name, "ID": &e.Node.ID, "Address": &e.Node.Address, "NodeMeta": &e.Node.Meta,
 		"TaggedAddresses": &e.Node.TaggedAddresses, "SkipNodeUpdate": &e.KeepNode, "Datacenter": new(scopeField("dc")),
-		"Service": &service, "Check": &last, "Checks": &checks,
+		"Service": &service, "Check": &single, "Checks": &checks,
 		"Locality": nil, "WriteRequest": nil, "Token": nil,
 	}.withScope().decode(r.body)
 	if err != nil {
 		return answer{}, decodeFailed(err)
 	}
-	for _, c := range append(checks, last) {
+	for _, c := range append(checks, single) {
 		if c == nil {
 			continue
 		}

@@ -23,7 +23,8 @@ import (
 	"paxos/paxos"
 )
 
-// learnersEvery is how often POST /init asks the learners again, until all answer or its timeout is over.
+// learnersEvery is the pause between two rounds in which POST /init asks the learners whether they have a state. The
+// rounds go on until all learners have answered, or the request times out.
 const learnersEvery = 50 * time.Millisecond
 
 // initRoute adds POST /init. Blank acceptors do not prove that there never was a cluster: its disks may be lost, and
@@ -54,6 +55,8 @@ func (s *Server) initRoute(g Group, path string) {
 func (s *Server) checkInit(ctx context.Context, timeout time.Duration, force bool) error {
 	blank := false
 	if err := s.Inspect(ctx, func() {
+		// A blank disk is barred from voting if, for example, it has found an existing cluster. It refuses init by
+		// itself.
 		blank = s.role.Acceptor.Status().Standing == paxos.Blank && !s.role.Acceptor.Barred()
 	}); err != nil {
 		return s.Stuck(err)

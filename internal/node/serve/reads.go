@@ -50,7 +50,7 @@ func BehindError(why string) *Error {
 }
 
 // ReadError returns the error for a read, or nil if the read may proceed. reply and err are the loop's answer to a
-// paxos.AskRead, and behind is the result of Behind.
+// paxos.AskRead. behind says why the learner's state must not serve reads, or is "" (see Node.Behind).
 func (n *Node) ReadError(reply paxos.ReadIs, err error, behind string) error {
 	switch {
 	case errors.Is(err, context.DeadlineExceeded), errors.Is(err, node.ErrFull):

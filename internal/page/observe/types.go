@@ -15,7 +15,7 @@ type Update struct {
 	Skipped   map[paxos.NodeID]map[string]int `json:"skipped,omitempty"`
 	Diagnosis *diagnose.Explanation           `json:"diagnosis,omitempty"`
 	Samples   []Sample                        `json:"samples,omitempty"`
-	// Deployment is the result of Source.Deployment.
+	// Deployment describes the platform and the active faults. It is nil if they have not changed.
 	Deployment any `json:"place,omitempty"`
 }
 

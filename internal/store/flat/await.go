@@ -28,11 +28,11 @@ func (s *WatchSet) Await(ctx context.Context, by store.Caller, from kv.Revision,
 
 // Wait describes the event that AwaitMatch waits for.
 type Wait struct {
-	Spans   []kv.Span
-	From    kv.Revision
+	Spans   []kv.Span            // the keys to watch
+	From    kv.Revision          // the first revision to examine
 	Matches func(*kv.Event) bool // gets events with their Prev; nil matches all
-	// Until, unless it is zero, is when the wait ends with ErrNoMatch, provided that all events up to the revision
-	// Through have been examined.
+	// Until is the time at which the wait gives up with ErrNoMatch, or zero for never. The wait goes on past that time
+	// until it has examined all events up to the revision Through, so that even a short wait misses none of them.
 	Until   time.Time
 	Through kv.Revision
 }
@@ -42,6 +42,7 @@ var ErrNoMatch = errors.New("no event has matched")
 
 // AwaitMatch is Await for the events that a Wait describes. It replaces the set's watchers.
 func (s *WatchSet) AwaitMatch(ctx context.Context, by store.Caller, w Wait) (kv.Revision, error) {
+	// s.Next charges the events that it returns to the request's memory budget. They are not kept, so release them.
 	defer budget.TicketOf(ctx).DropAnswer()
 	for old := range s.watchers {
 		s.Remove(old)
@@ -106,6 +107,8 @@ func (s *WatchSet) UnlessCutOff(ctx context.Context, read func(context.Context) 
 		})()
 	}
 	err := read(limited)
+	// If read failed because limited has ended, return the cause. A read that was waiting for memory (LacksRoom) keeps
+	// its own error, which tells the caller that this node is busy.
 	if err != nil && !serve.LacksRoom(err) && limited.Err() != nil && ctx.Err() == nil {
 		return context.Cause(limited)
 	}

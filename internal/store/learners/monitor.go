@@ -102,13 +102,15 @@ func (c *Client) moveRequestsAway(l *learner, isNew bool) {
 	}
 }
 
-// untilCutOff returns a context for a wait at learners. The context ends with a CutOffError once all probes have failed
-// for CutOffAfter. The learner ends the wait then too, but its answer may not reach this node. Failures from before the
-// call count, so that a series of short waits ends as well.
+// untilCutOff returns a context for a request that blocks at a learner, such as a wait for a lock. The context ends
+// with a CutOffError once the probes of all learners have failed for CutOffAfter. A learner that is cut off from the
+// acceptors ends the request itself after that time, but its answer may not reach this node. Failures from before the
+// call count, so that a series of short requests ends as well.
 func (c *Client) untilCutOff(ctx context.Context) (context.Context, context.CancelFunc) {
 	ctx, cancel := context.WithCancelCause(ctx)
 	go func() {
 		for left := max(c.timeToCutOff(), probeEvery); left > 0 && ctx.Err() == nil; left = c.timeToCutOff() {
+			// Lag's timeout does not count the time in which this process waits for a CPU.
 			pause, stop := c.Lag.WithTimeout(ctx, left)
 			<-pause.Done()
 			stop()
@@ -118,11 +120,12 @@ func (c *Client) untilCutOff(ctx context.Context) (context.Context, context.Canc
 	return ctx, func() { cancel(nil) }
 }
 
-// timeToCutOff returns how long a wait may continue before it must check the probes again.
+// timeToCutOff returns how long a blocked request may continue before it must check the probes again.
 func (c *Client) timeToCutOff() time.Duration {
 	since := c.failingSince.Load()
 	if best := c.ranking().choose(nil); since == nil || best != nil && best.condition.Load() == working {
 		return probeEvery / 2
 	}
-	return c.CutOffAfter() - probeEvery - time.Since(*since) // the cut may precede that probe by probeEvery
+	// since is the start of the first probe that failed. The network may have been cut up to probeEvery before that.
+	return c.CutOffAfter() - probeEvery - time.Since(*since)
 }

@@ -13,6 +13,9 @@ import (
 
 // The binary forms of Query and Answer have all fields in struct order, whatever the kind. The last fields, which are
 // for values on disk, are left out if they are all zero.
+//
+// In both, Users is the users' revision, which counts the changes of users and rights. Answer.Number is the result of
+// the kinds that return one number: the state's size for Status, and a checksum for Hash.
 
 // ErrFormat is wrapped by the errors of reading a query or an answer.
 var ErrFormat = errors.New("malformed query or answer")

@@ -35,7 +35,7 @@ func CredentialsOf(r *http.Request) store.Credentials {
 
 type callerKey struct{}
 
-// caller is the result of Identify.
+// caller is the sender of a request, with the credentials by which Identify has authenticated it.
 type caller struct {
 	store.Caller
 	logins    *logins.Cache

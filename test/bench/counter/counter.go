@@ -24,7 +24,8 @@ import (
 )
 
 const (
-	// Variant is the plain counter. A system's name is a library and a variant, as in "raft/counter".
+	// A variant is the state machine that a benchmark runs. A system's name is a library and a variant, as in
+	// "raft/counter". The constant Variant names the default one, the plain counter.
 	Variant = "counter"
 	// Jobs is the variant with its state on disk. hashicorp/raft has no interface for that.
 	Jobs = "jobs"

@@ -18,7 +18,7 @@ import (
 type Server struct {
 	URL       string
 	Transport *http.Transport
-	// Arrived gets a token for each request that the server has received completely. The server never answers.
+	// Arrived receives one value each time a request reaches the server's handler. The server never answers.
 	Arrived chan struct{}
 }
 

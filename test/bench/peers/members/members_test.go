@@ -78,7 +78,9 @@ func TestOneMemberIsKilledAndTheOthersAreStopped(t *testing.T) {
 	wantExited(t, all...)
 }
 
-func TestLoseSilentlyPausesTheMember(t *testing.T) {
+// With its second argument set, KillOrPause stops the member's process instead of killing it. Stop must still end that
+// process promptly.
+func TestKillOrPauseCanPauseAMember(t *testing.T) {
 	var g Group
 	startScripts(t, &g, sleepScript, sleepScript)
 	pid, err := g.KillOrPause("a", true)
