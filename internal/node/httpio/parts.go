@@ -26,6 +26,7 @@ type partWriter struct {
 	control    *http.ResponseController
 	endpoint   *Endpoint
 	timeout    time.Duration // of each part
+	deadline   time.Time     // of the current part
 	drained    bool
 	flushed    bool         // Flush was called, so the answer is a stream
 	request    http.Request // a copy, with the ticket as its context
@@ -86,7 +87,11 @@ func (w *partWriter) beginPart() {
 		w.before = nil
 		before()
 	}
-	_ = w.control.SetWriteDeadline(time.Now().Add(w.timeout))
+	// Moving a deadline takes a lock and a timer, so a short answer does it only once.
+	if deadline := time.Now().Add(w.timeout); deadline.Sub(w.deadline).Abs() > w.timeout/100 {
+		w.deadline = deadline
+		_ = w.control.SetWriteDeadline(deadline)
+	}
 }
 
 // SetPartTimeout replaces PartTimeout for one answer.
