@@ -69,7 +69,7 @@ func newChore(body []byte, admitted paxos.Slot) paxos.Command {
 // they were done long ago, and their slots would only make other learners replace the snapshot that it is fetching.
 func (l *Learner) tickChores() {
 	l.chores.noteTime(l.machine.Time(), l.tick)
-	if l.cfg.Chores == nil || l.tick%max(1, l.cfg.ChoreTicks) != 0 || !l.known.Done() || l.AwaitsRoom() ||
+	if l.cfg.Chores == nil || l.tick%max(1, l.cfg.ChoreTicks) != 0 || !l.hasJoined() || l.AwaitsRoom() ||
 		l.Behind() != 0 {
 		return
 	}

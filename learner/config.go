@@ -35,12 +35,13 @@ type Config struct {
 	// LogBytes roughly limits the memory of the entries kept for other learners; 0 means no limit.
 	LogBytes int
 
-	// Reads and histories.
+	// Reads, and the check that the learner has the same log as the acceptors.
 
 	// Question is 63 random bits. It is the starting number for read queries, so that the learner ignores replies
 	// meant for another process with the same node id.
 	Question paxos.Number
-	// Eras, if set, returns which leader wrote which run of the applied slots (see paxos.History).
+	// Eras, if set, returns the eras of the applied slots. An era is a run of slots whose values come from one leader.
+	// The list of eras, the history, identifies a log (see paxos.History).
 	Eras func() []paxos.Era
 
 	// Snapshots.
@@ -71,7 +72,7 @@ type Config struct {
 	// MostUnsaved is how many bytes of log a state on disk may apply while its snapshot does not fit; 0 means no limit.
 	// A limit also implies that there is spare memory, so the learner slows down more gradually when its disk is slow.
 	MostUnsaved int
-	// Sweeping, if set, reports whether a compaction is still freeing old history. While it is, every applied slot
+	// Sweeping, if set, reports whether a compaction is still freeing old revisions. While it is, every applied slot
 	// makes the state smaller.
 	Sweeping func() bool
 	// Full, if set, reports whether the state is over its limit. The acceptors then report a full disk to the leader.

@@ -172,8 +172,8 @@ func TestUnknownCommandStopsTheLearner(t *testing.T) {
 	}
 }
 
-// The votes of a valid history arrive in any order, with duplicates and losses. The learner's log must be a prefix
-// of that history, and the whole history once all votes have arrived.
+// The votes of a valid run of Paxos arrive in any order, with duplicates and losses. The learner's log must be a prefix
+// of the chosen log, and the whole chosen log once all votes have arrived.
 func TestLogsArePrefixesOfOneAnother(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		type sentVote struct {

@@ -7,6 +7,10 @@ import (
 
 // Learners send each other the digests of their states, in StateIs messages. These handlers stop a learner whose state
 // snapshots.Digests finds to be wrong.
+//
+// States are comparable only if they come from the same log. A log is identified by its history: the list of its eras,
+// each a run of slots whose values come from one leader. An era's Sum is a hash of the history up to that era.
+// vouching.checked means that the acceptors have confirmed that this learner's state comes from their log.
 
 func (l *Learner) handleStateIs(from paxos.NodeID, m paxos.StateIs) {
 	if !l.isLearner(from) || from == l.cfg.Node || m.Slot == 0 || !l.vouching.checked {
@@ -27,11 +31,11 @@ func (l *Learner) noteDigest(id paxos.NodeID, m paxos.StateIs) {
 // shared by more than half of them, this learner also stops, but only after all learners have reported or the wait has
 // timed out.
 func (l *Learner) compareDigests(slot paxos.Slot, timedOut bool) {
-	if !l.isListed() {
+	if !l.isMember() {
 		return
 	}
 	participants := snapshots.Participants{Learners: len(l.known.Configuration.ListedLearners()),
-		Counts: l.digestCounts}
+		Counts: l.isComparable}
 	switch d := l.digests.Compare(slot, participants, l.tick); {
 	case d == nil:
 	case d.MajoritySize > 0:
@@ -42,15 +46,14 @@ func (l *Learner) compareDigests(slot paxos.Slot, timedOut bool) {
 	}
 }
 
-// digestCounts reports whether a digest comes from a member with the same history. After acceptors were restored from
+// isComparable reports whether a digest comes from a member with the same history. After acceptors were restored from
 // old disks, a learner with a newer disk may legitimately have a different state.
-func (l *Learner) digestCounts(id paxos.NodeID, m paxos.StateIs) bool {
+func (l *Learner) isComparable(id paxos.NodeID, m paxos.StateIs) bool {
 	era, _ := l.history().At(m.Slot)
 	return l.isLearner(id) && m.Era == era.Sum
 }
 
-// withEra adds a checksum of the log's history up to the slot (see paxos.Era), so that receivers can tell which history
-// the digest belongs to.
+// withEra adds the hash of the history up to m's slot, so that receivers can tell which log the digest belongs to.
 func (l *Learner) withEra(m paxos.StateIs) paxos.StateIs {
 	era, _ := l.history().At(m.Slot)
 	m.Era = era.Sum

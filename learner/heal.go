@@ -77,9 +77,9 @@ func (h *healer) isRecent(r *diskReport, now int) bool {
 }
 
 // list returns the disks that recently answered the survey with this number or a later one, in sorted order.
-func (h *healer) list(question paxos.Number, now int) (list []Disk) {
+func (h *healer) list(survey paxos.Number, now int) (list []Disk) {
 	for _, r := range h.disks {
-		if h.isRecent(r, now) && r.surveyNumber >= question {
+		if h.isRecent(r, now) && r.surveyNumber >= survey {
 			list = append(list, r.Disk)
 		}
 	}
@@ -146,15 +146,15 @@ func (l *Learner) surveyTargets() []paxos.NodeID {
 }
 
 // Answered reports whether every acceptor has answered the given survey or a later one.
-func (l *Learner) Answered(question paxos.Number) bool {
-	disks := l.Disks(question)
+func (l *Learner) Answered(survey paxos.Number) bool {
+	disks := l.Disks(survey)
 	return !slices.ContainsFunc(l.surveyTargets(), func(id paxos.NodeID) bool {
 		return !slices.ContainsFunc(disks, func(d Disk) bool { return d.Acceptor == id })
 	})
 }
 
 // Disks returns the disks that recently answered the given survey or a later one, sorted by acceptor and store id.
-func (l *Learner) Disks(question paxos.Number) []Disk { return l.healer.list(question, l.tick) }
+func (l *Learner) Disks(survey paxos.Number) []Disk { return l.healer.list(survey, l.tick) }
 
 func (l *Learner) handleSurveyed(e *paxos.Envelope, m paxos.Surveyed) {
 	if l.known.Hear(l.cfg.Seeds, e.From, e.Cluster, m) {
@@ -168,7 +168,7 @@ func (l *Learner) handleSurveyed(e *paxos.Envelope, m paxos.Surveyed) {
 
 // heal proposes to replace lost disks. The change goes through the log like any other, so a minority cannot make it.
 func (l *Learner) heal() {
-	if l.healer.forgetOld(l.tick); !l.isListed() {
+	if l.healer.forgetOld(l.tick); !l.isMember() {
 		return
 	}
 	c := l.known.Configuration

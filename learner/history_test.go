@@ -16,7 +16,7 @@ import (
 // ownHistory is the history of the learner that newResumedFixture returns.
 var ownHistory = &paxos.History{Next: 101, Eras: paxos.ExtendEras(nil, 1, 1)}
 
-// forkedHistory returns a history that diverges from ownHistory at a slot.
+// forkedHistory returns a history that diverges from ownHistory at the slot at, and ends before the slot next.
 func forkedHistory(at, next paxos.Slot) *paxos.History {
 	return &paxos.History{Next: next, Eras: paxos.ExtendEras(ownHistory.Eras, at, 3)}
 }

@@ -21,9 +21,9 @@ func (l *Learner) handleInstallState(from paxos.NodeID, m paxos.InstallState) {
 	kept, last := l.saver.Kept(), m.State.Applied()-1 // the snapshots on disk, and the new state's last slot
 	why := ""
 	switch {
-	case l.known.Done() && l.known.Cluster != m.Cluster:
+	case l.hasJoined() && l.known.Cluster != m.Cluster:
 		why = fmt.Sprintf("%s belongs to cluster %s", l.cfg.Node, l.known.Cluster)
-	case l.cfg.Store == 0:
+	case !l.keepsSnapshots():
 		why = "this learner keeps no snapshots"
 	case kept.Slot == last && last > 0:
 		l.send(from, paxos.StateInstalled{Slot: kept.Slot, Digest: kept.Digest})
@@ -32,7 +32,7 @@ func (l *Learner) handleInstallState(from paxos.NodeID, m paxos.InstallState) {
 		why = "this learner is saving another state"
 	case l.next > 1 || kept.Slot > 0:
 		why = fmt.Sprintf("this learner already has a state, up to slot %d", l.next-1)
-	case l.known.Done() && m.NamesMembers:
+	case l.hasJoined() && m.NamesMembers:
 		why = "the cluster already exists, and only its log may change its members"
 	case last == 0 || m.Cluster.IsZero():
 		why = "the state needs a cluster id and at least one slot"

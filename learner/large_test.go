@@ -9,7 +9,8 @@ import (
 	"paxos/paxos"
 )
 
-// largeVote returns an acceptor's vote for a large value. Only the slot's valueSender attaches the value.
+// largeVote returns an acceptor's vote for a large value. Only the slot's valueSender attaches the value: the acceptor
+// for which Configuration.Tells is true.
 func largeVote(id paxos.NodeID, slot paxos.Slot) paxos.Vote {
 	v := value(fmt.Sprint("s", slot))
 	vote := paxos.Vote{Slot: slot, Ballot: ballot(1), Digest: v.Digest()}

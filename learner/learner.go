@@ -8,8 +8,9 @@
 //
 // The package is deterministic and does no I/O. It is not the replicated state machine: that is a Machine, such as kv.
 //
-// A voter is an acceptor's disk (a node id with a random store id). A disk or learner is listed if it is in the
-// current configuration or, during a change of members, in the previous one.
+// A voter is an acceptor's disk (a node id with a random store id). A disk or learner is listed if it is in the current
+// configuration or, during a change of members, in the previous one. An era is a run of slots whose values come from
+// one leader. A history is the list of a log's eras, which identifies that log.
 package learner
 
 import (
@@ -150,7 +151,7 @@ func (l *Learner) Tick() paxos.Effects {
 	l.tickMembers()
 	// A learner that is not a member, or whose state from disk the acceptors have not confirmed yet, only repeats its
 	// queries and refuses overdue reads.
-	if !l.isListed() || !l.vouching.checked {
+	if !l.isMember() || !l.vouching.checked {
 		l.tickReads()
 		return l.drain()
 	}

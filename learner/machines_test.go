@@ -8,7 +8,8 @@ import (
 	"paxos/paxos"
 )
 
-// twoQueries starts a query for the read r1, and a later one for r2.
+// twoQueries starts a query for the read r1, and a later one for r2, and returns their numbers. A query asks the
+// acceptors for their highest slots. Their replies repeat its number in the field Question.
 func twoQueries(t *testing.T) (f *fixture, first, second paxos.Number) {
 	f = newFixtureWith(t, &machine{}, noPulls)
 	f.read("r1", paxos.AskRead{At: 1})
@@ -116,6 +117,8 @@ func checkStaggeredSave(t *testing.T, took, wait int) {
 	}
 }
 
+// The members change from a1, a2, a3 to a4, a5, a6. In decidedConfig the change is in the log, and in begunConfig the
+// new disks have taken over. Bound is the configuration number of a disk's promise.
 func TestReadAnsweredByNewDisksWaitsForTheSlotsOfTheOldOnes(t *testing.T) {
 	m := newMemberFixture(t, decidedConfig, 5) // the old disks have also chosen slot 6
 	ask := func(reader paxos.NodeID) paxos.Number {

@@ -16,11 +16,14 @@ type members struct {
 	mustAnnounce bool // Flush must announce the configuration
 }
 
-// isListed reports whether this learner takes part in a cluster.
-func (l *Learner) isListed() bool { return !l.members.left && l.isLearner(l.cfg.Node) }
+// hasJoined reports whether the learner has found out its cluster, and so knows a configuration.
+func (l *Learner) hasJoined() bool { return l.known.Done() }
+
+// isMember reports whether this learner is listed in its cluster's configuration, and has not left the cluster.
+func (l *Learner) isMember() bool { return !l.members.left && l.isLearner(l.cfg.Node) }
 
 func (l *Learner) isLearner(id paxos.NodeID) bool {
-	return l.known.Done() && l.known.Configuration.ListsLearner(id)
+	return l.hasJoined() && l.known.Configuration.ListsLearner(id)
 }
 
 // otherLearners returns the other listed learners, sorted. It includes learners that are being removed, because one
@@ -75,7 +78,7 @@ func (l *Learner) tickMembers() {
 	}
 	// Until the learner has joined a cluster, it asks the acceptors for theirs: at the first tick, then every
 	// PullTicks.
-	if !l.known.Done() && l.tick%l.cfg.PullTicks == 1%l.cfg.PullTicks {
+	if !l.hasJoined() && l.tick%l.cfg.PullTicks == 1%l.cfg.PullTicks {
 		l.announce() // must come first: a blank acceptor that gets only the survey assumes that we have no cluster
 		l.sendAll(l.known.Candidates(l.cfg.Seeds, l.peers.Acceptors), paxos.Survey{})
 	}
@@ -96,7 +99,7 @@ func (l *Learner) announce() {
 	header.At = c.At
 	d := &l.peers
 	acceptors := paxos.Union(c.ListedAcceptors(), d.Acceptors)
-	if !l.known.Done() {
+	if !l.hasJoined() {
 		acceptors = paxos.Union(acceptors, l.cfg.Seeds.Acceptors)
 	}
 	for _, id := range paxos.Union(acceptors, d.Proposers, c.ListedLearners(), d.Learners, d.Clients) {
@@ -104,7 +107,7 @@ func (l *Learner) announce() {
 			l.out.Send = append(l.out.Send, header.Envelope(id, paxos.Configured{Configuration: c}))
 		}
 	}
-	if l.isListed() {
+	if l.isMember() {
 		l.Survey()
 	}
 }
@@ -153,7 +156,7 @@ func waitsForNewLearner(m paxos.Members, self paxos.NodeID, running []paxos.Node
 // Change proposes a configuration. The proposal may be lost, so repeat the call until the applied configuration
 // changes. It has changed once its At (the slot of its last change) differs from change.Base.
 func (l *Learner) Change(change paxos.Configure) {
-	if l.isListed() {
+	if l.isMember() {
 		l.proposeChores(l.cfg.Encode(change))
 	}
 }

@@ -24,8 +24,8 @@ func (u unsentOutcomes) add(commands []paxos.Command, outcomes []paxos.Outcome) 
 	}
 }
 
-// notify sends the outcomes to the client services, in messages of up to PageBytes. It waits until a quorum has vouched
-// for the learner's history by storing it (see vouching).
+// notify sends the outcomes to the client services, in messages of up to PageBytes. It waits until a quorum of
+// acceptors has vouched that the applied slots belong to their log (see vouching).
 func (l *Learner) notify() {
 	if len(l.outcomes) == 0 || !l.isVouched() {
 		return

@@ -31,8 +31,8 @@ var (
 
 // Plan returns the command that changes the members to w, based on the replies to the given survey.
 // It refuses a change that could leave the cluster stuck, because a change in the log cannot be cancelled.
-func (l *Learner) Plan(w *Wanted, question paxos.Number) (paxos.Configure, error) {
-	m, disks := l.cfg.appliedMembers(), l.Disks(question)
+func (l *Learner) Plan(w *Wanted, survey paxos.Number) (paxos.Configure, error) {
+	m, disks := l.cfg.appliedMembers(), l.Disks(survey)
 	c := m.Configuration
 	if c == nil {
 		return paxos.Configure{}, ErrNotInLog

@@ -4,7 +4,10 @@ import "paxos/paxos"
 
 // These handlers get the slots that a learner has missed, as catchup.go decides, and send slots to other learners. A
 // pull is a CatchUp request, and a page is the batch of slots in its answer. Another learner answers with chosen
-// entries, an acceptor with its votes.
+// entries, an acceptor with its votes. l.next is the first slot that is not applied yet.
+//
+// After old copies of disks were put back, nodes may have different logs. So slots are taken only from a node whose
+// history is trusted. A history identifies a log: it lists which leader wrote which run of slots (see vouching).
 
 func (l *Learner) tickCatchUp() {
 	l.catchUp.tick(l.highestSeen >= l.next)

@@ -8,8 +8,13 @@ import (
 )
 
 // These handlers send the queries of reads.go, and allow or refuse the reads. A query asks the acceptors for their
-// highest accepted slots, and a read is allowed once the highest slot of a quorum is applied. Queries also compare the
-// learner's history of the log with the acceptors'. The history is "vouched for" once a quorum has stored it.
+// highest accepted slots. A read is allowed once the highest slot in a quorum's replies is applied, that is, below
+// l.next.
+//
+// Queries also check that the learner and the acceptors have the same log, which may be false after old copies of disks
+// were put back. They compare histories. An era is a run of slots whose values come from one leader, and a history is
+// the list of a log's eras, which identifies that log. The learner's history is "vouched for" once a quorum of
+// acceptors has stored it. No read is allowed before that.
 
 // HasWaitingReads reports whether a read waits. Its timeout is counted in ticks, which must then come on time.
 func (l *Learner) HasWaitingReads() bool { return l.reads.waiting() > 0 }
@@ -24,18 +29,22 @@ func (l *Learner) handleAskRead(from paxos.NodeID, m paxos.AskRead) {
 // for yet.
 func (l *Learner) startQuery() {
 	r := &l.reads
-	if len(r.inflight) >= maxQueries || !l.isListed() {
+	if len(r.inflight) >= maxQueries || !l.isMember() {
 		return
 	}
-	// If no read needs a query, one is sent only for a history that is not vouched for: when no query is in flight, or
-	// when a new leader's slots have begun a new era of the history.
-	if !r.needsQuery() && (len(r.inflight) > 0 && !l.vouching.hasNewEra(l.history()) || l.isVouched()) {
+	if !r.needsQuery() && !l.needsHistoryQuery() {
 		return
 	}
 	if len(r.queued) > 0 {
 		l.emit(paxos.Event{Kind: paxos.EventRead, Count: len(r.queued)})
 	}
 	l.sendQuery(r.start(l.next))
+}
+
+// needsHistoryQuery reports whether a query must ask the acceptors to store the learner's history. A query that is in
+// flight does that already, unless a new era has begun since it was sent.
+func (l *Learner) needsHistoryQuery() bool {
+	return (len(l.reads.inflight) == 0 || l.vouching.hasNewEra(l.history())) && !l.isVouched()
 }
 
 // sendQuery asks the acceptors for their highest slots.
@@ -45,17 +54,21 @@ func (l *Learner) sendQuery(q *query) {
 	for _, disk := range l.reads.prepareSend(q, l.known.Configuration, !isVouched, l.tick) {
 		// A disk that has answered is asked again only while the history is not vouched for, or while the replies lack
 		// a slot that this learner has applied.
-		if !q.answeredBy(disk) || !isVouched || l.isAhead(q) {
+		if !q.answeredBy(disk) || !isVouched || l.isAheadOfReplies(q) {
 			m := l.vouching.newHighest(disk, own, isVouched)
+			// The reply repeats this number, and so is matched to its query.
 			m.Question = q.number
 			l.send(disk.Acceptor, m)
 		}
 	}
 }
 
+// handleHighestIs handles an acceptor's reply to a query. The reply counts for reads only if it comes from a valid
+// voter (a member's disk that is not a clone), and that disk's history is not in dispute.
 func (l *Learner) handleHighestIs(from paxos.NodeID, m paxos.HighestIs) {
-	disk, diskCounts := paxos.StoreOf{Acceptor: from, Store: m.Store}, l.checkVoter(from, m.Store, m.Life)
-	if l.noteHistory(disk, &m, diskCounts); !diskCounts || l.contradicts(disk) || !l.trustsHistory(m.History) {
+	disk, isValidVoter := paxos.StoreOf{Acceptor: from, Store: m.Store}, l.checkVoter(from, m.Store, m.Life)
+	l.noteHistory(disk, &m, isValidVoter)
+	if !isValidVoter || l.historyConflictsWith(disk) || !l.trustsHistory(m.History) {
 		return
 	}
 	r, c := &l.reads, l.known.Configuration
@@ -64,15 +77,17 @@ func (l *Learner) handleHighestIs(from paxos.NodeID, m paxos.HighestIs) {
 		if len(q.replies) == 0 || !q.hasQuorum(c) {
 			return false
 		}
-		// The learner has applied slots that these disks lack. Wait for the other disks, and stop if all lack them.
-		if l.isAhead(q) {
+		// The learner has applied slots that these disks lack. Wait for the other disks. If all lack the slots, the
+		// acceptors have lost writes, and the learner must stop.
+		if l.isAheadOfReplies(q) {
 			if c.Count(q.answeredBy) == len(c.Disks) {
 				l.failHistory(fmt.Sprintf("the log of all acceptors ends at slot %d", q.highest))
 			}
 			return false
 		}
 		r.noteAnswered(q, c, l.tick)
-		l.highestSeen = max(l.highestSeen, q.highest) // the votes for that slot might never arrive
+		// Note that this slot exists, so that the learner fetches it even if its votes never arrive.
+		l.highestSeen = max(l.highestSeen, q.highest)
 		return true
 	})
 	l.releaseReads()
@@ -86,7 +101,9 @@ func (l *Learner) releaseReads() {
 			return false
 		}
 		for disk := range q.replies {
-			if l.contradicts(disk) { // the disk contradicts slots that were applied after its reply
+			// The learner has applied more slots since this disk replied, and their histories now conflict. The reply
+			// is void, so the reads need a new query.
+			if l.historyConflictsWith(disk) {
 				r.queued = append(r.queued, q.readers...)
 				return true
 			}
@@ -112,7 +129,7 @@ func (l *Learner) tickReads() {
 	for _, refused := range r.expire(l.next, l.tick) {
 		// The refusal names the size of the quorum. Until the cluster is known, that is a majority of the initial
 		// acceptors.
-		if refused.Needed = l.cfg.Seeds.Quorum(); l.known.Done() {
+		if refused.Needed = l.cfg.Seeds.Quorum(); l.hasJoined() {
 			refused.Needed = int(l.known.Configuration.Read)
 		}
 		l.send(refused.to, refused.ReadIs)

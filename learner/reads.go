@@ -151,6 +151,7 @@ func (r *reads) prepareSend(q *query, c *paxos.Configuration, needsAll bool, now
 }
 
 // recordReply counts a disk's reply for its query, and for all earlier ones.
+// m.Question is the number of that query, and m.Bound the configuration number of the disk's promise.
 func (r *reads) recordReply(disk paxos.StoreOf, m *paxos.HighestIs) {
 	last := slices.IndexFunc(r.inflight, func(q *query) bool { return q.number == m.Question })
 	for _, q := range r.inflight[:last+1] {

@@ -10,9 +10,9 @@ import (
 	"paxos/paxos"
 )
 
-// wantQuery checks that one query went to the given acceptors, or to all by default, and returns its number. A query
-// (paxos.Highest) asks for the highest accepted slot. A read is allowed once a quorum has answered and that slot is
-// applied.
+// wantQuery checks that one query went to the given acceptors, or to all by default, and returns its number (the field
+// Question). A query (paxos.Highest) asks for the highest accepted slot. A read is allowed once a quorum has answered
+// and that slot is applied.
 func (f *fixture) wantQuery(to ...paxos.NodeID) paxos.Number {
 	f.t.Helper()
 	if len(to) == 0 {

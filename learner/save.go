@@ -11,6 +11,9 @@ import (
 // the node that does the disk I/O for snapshots. To freeze the state is to take an immutable view of it. A state "on
 // disk" keeps its values in files, so that a snapshot writes only the changes.
 
+// keepsSnapshots reports whether the learner has a disk for snapshots.
+func (l *Learner) keepsSnapshots() bool { return l.cfg.Store != 0 }
+
 // stepSnapshots handles the messages about snapshots.
 func (l *Learner) stepSnapshots(from paxos.NodeID, m paxos.Message) {
 	switch m := m.(type) {
@@ -24,7 +27,7 @@ func (l *Learner) stepSnapshots(from paxos.NodeID, m paxos.Message) {
 		l.handleStateIs(from, m)
 	case paxos.Nack:
 		// An acceptor whose disk is nearly full needs newer snapshots before it can truncate its journal.
-		if m.Reason == paxos.DiskFull && l.known.Done() && l.known.Configuration.ListsAcceptor(from) {
+		if m.Reason == paxos.DiskFull && l.hasJoined() && l.known.Configuration.ListsAcceptor(from) {
 			l.saveExtra()
 		}
 	default:
@@ -42,6 +45,7 @@ func (l *Learner) stepKeeper(m paxos.Message) {
 			l.advance()
 		}
 	case paxos.PartRead:
+		// The whole history (which leader wrote which run of slots) lets the receiver check that it has the same log.
 		m.Part.History = l.history().For(0)
 		l.send(m.To, m.Part)
 	case paxos.PartWritten:
@@ -135,7 +139,7 @@ func (l *Learner) Snapshot() (paxos.SaveSnapshot, bool) {
 }
 
 func (l *Learner) snapshotWith(freeze func() paxos.State) (paxos.SaveSnapshot, bool) {
-	if l.cfg.Store == 0 || !l.known.Done() {
+	if !l.keepsSnapshots() || !l.hasJoined() {
 		return paxos.SaveSnapshot{}, false
 	}
 	// All learners must write the same header, so it uses the configuration in the state.
@@ -178,7 +182,7 @@ func (l *Learner) handleSaved(m paxos.SnapshotSaved) {
 
 // report sends the slots of this learner's snapshots to the acceptors, and the newest digest to the other learners.
 func (l *Learner) report() {
-	if !l.isListed() {
+	if !l.isMember() {
 		return
 	}
 	kept := l.saver.Kept()
@@ -191,6 +195,7 @@ func (l *Learner) report() {
 		}
 	}
 	if own.Slot > 0 {
+		// The era, a hash of which leaders wrote the log, tells the receivers whether their digests are comparable.
 		l.sendAll(l.otherLearners(), l.withEra(own))
 	}
 	if kept.Slot > 0 {
@@ -200,7 +205,7 @@ func (l *Learner) report() {
 }
 
 func (l *Learner) tickSnapshots() {
-	if l.cfg.Store == 0 || !l.known.Done() {
+	if !l.keepsSnapshots() || !l.hasJoined() {
 		return
 	}
 	if l.isReportDue() {

@@ -8,7 +8,7 @@ package learner
 // of two different slots. If no slot was applied since the last snapshot, saveExtra proposes a no-op to get one.
 func (l *Learner) saveExtra() {
 	switch l.saver.CancelStagger(); {
-	case l.cfg.Store == 0 || !l.known.Done() || !l.saver.MayBeginExtra(l.tick):
+	case !l.keepsSnapshots() || !l.hasJoined() || !l.saver.MayBeginExtra(l.tick):
 	case l.saver.IsBehind(l.next):
 		l.saveSnapshot()
 	case l.cfg.NoOp != nil:
@@ -27,7 +27,7 @@ func (l *Learner) RetrySnapshot() {
 // SaveAgain takes an extra snapshot, unless one is under way. A state with files of its own frees and repairs them only
 // while it is saved, and an idle cluster has no regular snapshots.
 func (l *Learner) SaveAgain() {
-	if !l.saver.HasQueued() && !l.download.IsRunning() && l.isListed() {
+	if !l.saver.HasQueued() && !l.download.IsRunning() && l.isMember() {
 		l.saveExtra()
 	}
 }
@@ -67,7 +67,7 @@ func (l *Learner) NoteShortage(short bool) {
 // learners run and have space. Only then may a shortage here stop writes. Otherwise this learner counts as failed until
 // it has space.
 func (l *Learner) IsNeeded() bool {
-	return l.isListed() && l.room.IsNeeded(l.cfg.Node, l.known.Configuration, l.tick)
+	return l.isMember() && l.room.IsNeeded(l.cfg.Node, l.known.Configuration, l.tick)
 }
 
 // AwaitsRoom reports whether the learner applies nothing more until its snapshot fits on the disk.

@@ -8,7 +8,7 @@ import (
 
 // Status describes a learner for /view-logs.
 //
-// A history identifies a log by which leader wrote which run of slots (see paxos.History). Two histories can differ
+// A history identifies a log by which leader wrote which run of slots (see paxos.History). Two histories can conflict
 // only after old copies of disks were put back.
 type Status struct {
 	Cluster paxos.ClusterID `json:"cluster"`                // zero until the learner has joined a cluster
@@ -61,13 +61,13 @@ func (l *Learner) Status() Status {
 		CaughtUp:      l.reads.freshAt > 0, Fetched: l.download.Percent(), Lost: l.Lost(), LacksValue: l.LacksValue(),
 		Braked: l.saver.IsThrottled(), History: l.history().Recent(), Interim: kept.Interim,
 	}
-	if l.known.Done() { // the learner has joined a cluster, so it knows the acceptors' disks
+	if l.hasJoined() {
 		c := l.known.Configuration
 		s.Doubt, s.Clones = l.Doubt(), l.lives.Clones(c.ListedDisks())
 		for _, disk := range c.ListedDisks() {
 			// If the learner's own history is not in doubt, a disk that contradicts it must be an old copy, and is
 			// listed as a clone too. A disk for which lives.Why has evidence is in the list already.
-			if l.contradicts(disk) && s.Doubt == "" && l.lives.Why(disk.Acceptor, disk.Store) == "" {
+			if l.historyConflictsWith(disk) && s.Doubt == "" && l.lives.Why(disk.Acceptor, disk.Store) == "" {
 				s.Clones = append(s.Clones, paxos.Clone{Node: disk.Acceptor, Why: paxos.OtherHistory})
 			}
 		}
@@ -92,7 +92,7 @@ func (l *Learner) Applied() paxos.Slot { return l.next }
 func (l *Learner) Known() *paxos.Adoption { return &l.known }
 
 // Outside reports whether the learner is not yet, or no longer, a member of its cluster. It then receives no votes.
-func (l *Learner) Outside() bool { return l.members.left || l.known.Done() && !l.isListed() }
+func (l *Learner) Outside() bool { return l.members.left || l.hasJoined() && !l.isMember() }
 
 // Left reports whether the learner has left its cluster for good. It does so when a recovery (paxosctl recover) makes a
 // new cluster from the surviving nodes.

@@ -10,6 +10,10 @@ import (
 // These handlers move snapshots between learners, as snapshots.Download and snapshots.Offer decide. The keeper
 // (paxos.Keeper) is the part of the node that reads and writes the snapshot files. If a learner's own snapshots are
 // partial (Config.FreezePartial), it writes a complete one on request, called an offer.
+//
+// After old copies of disks were put back, learners may have different logs. So each part carries its sender's history,
+// which identifies a log: it lists which leader wrote which run of slots. A learner serves no parts until the acceptors
+// have confirmed that its state comes from their log (vouching.checked).
 
 // fetchSnapshot notes that the acceptors have no slots below floor, and starts a download unless one is running.
 func (l *Learner) fetchSnapshot(floor paxos.Slot) {
@@ -18,7 +22,7 @@ func (l *Learner) fetchSnapshot(floor paxos.Slot) {
 }
 
 func (l *Learner) startDownload() {
-	if l.cfg.Store != 0 {
+	if l.keepsSnapshots() {
 		l.requestPart(l.download.Start(l.snapshotSources(), l.tick))
 	}
 }
@@ -33,8 +37,8 @@ func (l *Learner) requestPart(r snapshots.Request) {
 	}
 }
 
-// handlePart passes a requested part to the keeper, if its snapshot is ahead of this learner's state, and belongs to
-// the same history of the log.
+// handlePart passes a requested part to the keeper, if its snapshot is ahead of this learner's state, and comes from
+// the log that the acceptors hold.
 func (l *Learner) handlePart(from paxos.NodeID, m paxos.SnapshotPart) {
 	switch {
 	case !l.download.Expects(from, m):
@@ -86,7 +90,7 @@ func (l *Learner) restore(from paxos.NodeID, state paxos.State) {
 // part of size 0 with a slot means that an offer is being written.
 func (l *Learner) handleSnapshotAsk(from paxos.NodeID, m paxos.SnapshotAsk) {
 	switch phase := l.offer.Phase(); {
-	case l.cfg.Store == 0 || !l.isLearner(from) || !l.vouching.checked:
+	case !l.keepsSnapshots() || !l.isLearner(from) || !l.vouching.checked:
 	case l.cfg.FreezePartial == nil:
 		l.send(paxos.Keeper, paxos.ReadPart{To: from, Ask: m})
 	case phase == snapshots.OfferReady:

@@ -53,6 +53,7 @@ func (s *sources) senderOf(slot paxos.Slot, voters *paxos.Configuration) paxos.N
 		return s.neighbour
 	}
 	for _, disk := range voters.Disks {
+		// Tells reports whether this acceptor attaches the slot's value to its vote, if the value is large.
 		if voters.Tells(disk.Acceptor, slot, true) {
 			return disk.Acceptor
 		}

@@ -50,8 +50,9 @@ func (a *attempts) refusalTarget(from paxos.NodeID, m paxos.Refused) paxos.NodeI
 	return ""
 }
 
-// isStaleElseRecord reports whether m is a duplicate, or arrives after a later attempt of its session that was not
-// allowed to overtake it. If not, it records m.
+// isStaleElseRecord reports whether m must be dropped, and otherwise records it. A session numbers its Propose messages
+// in Attempt. m is stale if it is a duplicate, or if a later attempt has arrived first. There is one exception: a small
+// message may overtake a large one, so a large m is stale only after another large attempt.
 func (a *attempts) isStaleElseRecord(m paxos.Propose) bool {
 	if m.Attempt == 0 || len(m.Commands) == 0 {
 		return false
@@ -89,9 +90,12 @@ func (a *attempts) forgetOldest() {
 // queue holds the commands that wait for a slot, in two FIFO flows per sender: for small and for large commands. The
 // flow that has been served the fewest bytes goes next, so a heavy sender does not delay a light one (P. Goyal, H. Vin
 // and H. Cheng, Start-Time Fair Queueing, 1997).
+//
+// A new flow starts its count of served bytes at the level that the other flows have reached, or it would go first for
+// too long. The paper calls that level the virtual time.
 type queue struct {
 	flows   []*flow // only non-empty ones
-	served  int     // virtual time: the highest flow.served before a pop
+	served  int     // the virtual time: the highest count that a flow had when a command was taken from it
 	count   int     // commands
 	bytes   int
 	pending map[paxos.CommandName]bool     // commands that are queued or in flight

@@ -64,9 +64,9 @@ var base64Fields = [...]struct {
 	{[]byte(`"end_base64":`), regexp.MustCompile(`"end": ?"(?:[^"\\]|\\.)*",\s*"end_base64":`)},
 }
 
-// ShownJSON prepares the output of encoding/json for sending. It escapes control characters, and
-// removes each key or end that has a _base64 variant, because encoding/json replaced its invalid
-// bytes with U+FFFD.
+// ShownJSON returns answer, an output of encoding/json, in the form that is shown to callers. It escapes control
+// characters. It also removes each field "key" or "end" that is followed by its _base64 variant. Such a field is wrong,
+// because encoding/json has replaced its invalid bytes with U+FFFD.
 func ShownJSON(answer []byte) []byte {
 	for _, field := range base64Fields {
 		if bytes.Contains(answer, field.name) {
@@ -76,7 +76,8 @@ func ShownJSON(answer []byte) []byte {
 	return plaintext.JSON(answer)
 }
 
-// Shown returns l ready for JSON encoding: keys that are not UTF-8 move to KeysBase64.
+// Shown returns a copy of l in the form that is shown to callers as JSON: the keys that are not UTF-8 are moved from
+// Keys to KeysBase64.
 func (l Lease) Shown() Lease {
 	isBinary := func(key string) bool { return !utf8.ValidString(key) }
 	for _, key := range l.Keys {

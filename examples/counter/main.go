@@ -58,7 +58,8 @@ func main() {
 	log.Fatal((&http.Server{Addr: *listen, ReadHeaderTimeout: time.Minute}).ListenAndServe())
 }
 
-// handle limits a call to five seconds. The text of a proposal's error says "not applied" or "unknown".
+// handle serves pattern with call, which gets five seconds. If a proposal fails, the text of the error tells the caller
+// whether the command was not applied, or its outcome is unknown.
 func handle(pattern string, call func(context.Context, *http.Request) ([]byte, error)) {
 	http.HandleFunc(pattern, func(w http.ResponseWriter, req *http.Request) {
 		ctx, cancel := context.WithTimeout(req.Context(), 5*time.Second)

@@ -34,7 +34,7 @@ func Reencode(body []byte) ([]byte, error) {
 // LimitKeys sets how many idempotency keys the machine remembers, and the bytes for each class: keys that users chose,
 // and keys that a client library generated (paxos.CallKeyPrefix).
 func (m *Machine) LimitKeys(userKeys, generatedKeys, bytes int) {
-	m.layer.Bounds.Keys = [...]rsm.Holding{{Keys: userKeys, Bytes: bytes}, {Keys: generatedKeys, Bytes: bytes}}
+	m.layer.Bounds.Keys = [...]rsm.KeyAmount{{Keys: userKeys, Bytes: bytes}, {Keys: generatedKeys, Bytes: bytes}}
 }
 
 // LimitSessions sets the bytes of results that the machine keeps for a session, and the number of sessions.

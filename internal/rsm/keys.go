@@ -131,7 +131,7 @@ func (m *Machine) dropKeys(n int) {
 
 // KeyTableFull describes a table that has no room for another user key.
 type KeyTableFull struct {
-	Holding
+	KeyAmount
 	ByLimit bool // the bound follows from Application.LimitBytes
 }
 
@@ -145,5 +145,6 @@ func (m *Machine) CheckKeyRoom(key string) *KeyTableFull {
 	if l.count < limit.Keys && l.bytes < limit.Bytes {
 		return nil
 	}
-	return &KeyTableFull{Holding{l.count, l.bytes}, l.count < limit.Keys && limit.Bytes < m.Bounds.Keys[userKeys].Bytes}
+	return &KeyTableFull{KeyAmount{l.count, l.bytes},
+		l.count < limit.Keys && limit.Bytes < m.Bounds.Keys[userKeys].Bytes}
 }

@@ -77,11 +77,11 @@ func newModelTest(t *testing.T, seed uint64) *modelTest {
 	rng := rand.New(rand.NewPCG(seed, 0))
 	r := &modelTest{T: t, rng: rng, keys: pick(rng, 3, 30, 1000), effects: map[paxos.CommandName]bool{},
 		byKey: map[string]modelKey{}}
-	holding := func() Holding { // at most maxDropsPerSlot: the model forgets all expired keys at once
-		return pick(rng, Holding{2, 1 << 20}, Holding{100, 1000}, Holding{pageSize + 20, 1 << 20})
+	drawAmount := func() KeyAmount { // at most maxDropsPerSlot: the model forgets all expired keys at once
+		return pick(rng, KeyAmount{2, 1 << 20}, KeyAmount{100, 1000}, KeyAmount{pageSize + 20, 1 << 20})
 	}
 	b := Bounds{
-		Keys:     [keyClasses]Holding{holding(), holding()},
+		Keys:     [keyClasses]KeyAmount{drawAmount(), drawAmount()},
 		Results:  pick(rng, 4, 30, 1<<20),
 		Sessions: pick(rng, 1, 3, 100, 100),
 		KeyLife:  pick[paxos.LogTime](rng, 0, 1000, 20_000),

@@ -121,7 +121,7 @@ func (m *model) execute(c paxos.Command, at paxos.Outcome) paxos.Outcome {
 func (m *model) keyRoomLeft(class int) int {
 	left := m.bounds.Keys[class]
 	for _, k := range m.keys[class] {
-		left = Holding{left.Keys - 1, left.Bytes - keyNoteOverhead - len(k.key) - len(k.outcome.Result)}
+		left = KeyAmount{left.Keys - 1, left.Bytes - keyNoteOverhead - len(k.key) - len(k.outcome.Result)}
 	}
 	return min(left.Keys, left.Bytes)
 }

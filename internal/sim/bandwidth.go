@@ -41,7 +41,7 @@ func (w *World) transmit(from, to *host, m paxos.Message, departure, delay int64
 
 // countLoss counts a lost message.
 func (w *World) countLoss(from, to *host) {
-	w.counts.Lost++
+	w.counts.MessagesLost++
 	l := &w.links[from.number][to.number]
 	if l.losses++; l.cuts > 0 && l.silentSince == 0 {
 		l.silentSince = w.now

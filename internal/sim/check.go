@@ -14,8 +14,9 @@ import (
 )
 
 // This file checks what learners apply and what users are told. A World is one simulated run. A call is one operation
-// of a simulated user. World.object records a violation, which ends the run. Its first argument names the checker (see
-// doc.go). The judge is package audit's checker of what nodes write, send and apply.
+// of a simulated user, and the history is the list of calls that the library porcupine checks for linearizability.
+// World.object records a violation, which ends the run. Its first argument names the checker (see doc.go). The judge is
+// package audit's checker of what nodes write, send and apply.
 
 // observedMachine wraps a learner's state machine, and passes every applied entry to the checkers.
 type observedMachine struct {
@@ -37,7 +38,7 @@ func (o *observedMachine) Apply(e paxos.Entry) ([]paxos.Outcome, error) {
 		return outcomes, err
 	}
 	w := o.w
-	w.counts.Applied++
+	w.counts.SlotsApplied++
 	w.judge.Applied(o.p.host.id, o.p.number, e, outcomes)
 	w.leases.checkConfirmations(w, o, &e, outcomes)
 	w.leases.checkEntry(w, o, &e, outcomes)
@@ -64,7 +65,7 @@ func (w *World) recordOutcome(o *observedMachine, slot paxos.Slot, c *call, outc
 	if at := (logPosition{outcome.Slot, outcome.Position}); c.position == (logPosition{}) {
 		c.position = at
 	} else if c.position != at {
-		w.object("once", o.p.host.id, slot, "%s took effect at %v, and is told to have done so at %v",
+		w.object("once", o.p.host.id, slot, "%s took effect at %v, but its outcome says %v",
 			c.idempotencyKey(), c.position, at)
 	}
 	w.checkNotApplied(c)
@@ -73,7 +74,7 @@ func (w *World) recordOutcome(o *observedMachine, slot paxos.Slot, c *call, outc
 // unbundle returns the outcome of each call in a bundle.
 func (w *World) unbundle(bundle paxos.Outcome, calls int) (list []paxos.Outcome) {
 	if err := kv.Unbundle(bundle, func(o paxos.Outcome) { list = append(list, o) }); err != nil || len(list) != calls {
-		w.object("result", "", bundle.Slot, "the outcomes of a bundle of %d calls are %d: %v", calls, len(list), err)
+		w.object("result", "", bundle.Slot, "a bundle of %d calls has %d outcomes: %v", calls, len(list), err)
 		return nil
 	}
 	return list
@@ -90,7 +91,7 @@ func (o *observedMachine) Restore(s paxos.State) error {
 	if err := o.Machine.Restore(s); err != nil {
 		return err
 	}
-	o.w.counts.Installed++
+	o.w.counts.SnapshotsInstalled++
 	o.w.judge.Installed(o.p.host.id, o.p.number, s.Applied())
 	return nil
 }
@@ -104,10 +105,11 @@ type ackedWrite struct {
 // checkAcknowledged checks that a learner has applied a call that was reported as applied, and records the write.
 func (w *World) checkAcknowledged(c *call, o paxos.Outcome) {
 	if !c.applied {
-		w.object("acknowledged", "", o.Slot, "%s is told to be applied, and no learner applied it", c.idempotencyKey())
+		w.object("acknowledged", "", o.Slot, "%s was reported as applied, but no learner applied it",
+			c.idempotencyKey())
 	}
 	if w.now < w.scenario.UpgradeAt {
-		w.counts.OldWrites++
+		w.counts.WritesBeforeUpgrade++
 	}
 	slot := o.Slot
 	if n := len(w.acked); n > 0 {
@@ -119,7 +121,7 @@ func (w *World) checkAcknowledged(c *call, o paxos.Outcome) {
 // checkNotApplied checks that a call that was reported as not applied has no effect.
 func (w *World) checkNotApplied(c *call) {
 	if (c.status == notApplied || c.keyCancelled) && c.applied {
-		w.object("not-applied", "", 0, "%s is told not to be applied, and a learner applied it", c.idempotencyKey())
+		w.object("not-applied", "", 0, "%s was reported as not applied, but a learner applied it", c.idempotencyKey())
 	}
 }
 
@@ -288,7 +290,7 @@ func (w *World) checkHistory() {
 		key := c.key[1] - '0'
 		byKey[key] = append(byKey[key], porcupine.Operation{ClientId: c.user, Input: c, Call: c.begun, Return: ended})
 	}
-	w.counts.Judged += int64(len(w.history))
+	w.counts.CallsChecked += int64(len(w.history))
 	for key, operations := range byKey {
 		steps := 0
 		if porcupine.CheckOperations(registerModel(new(0)), withoutUnseenWrites(operations)) ||

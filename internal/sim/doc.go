@@ -12,9 +12,9 @@
 // faults that stop a core by design (see World.heal). The core must make progress within a bound. Finally everything
 // heals, and all learners must reach the same state.
 //
-// Clusters start at the newest version (paxos.Reads), with routes, histories, checksums and paced streams. A tenth of
-// them start one version earlier instead, and are upgraded during the first phase. Independently, half of the worlds
-// have machines, and half have packs. The members change in two of three worlds without machines.
+// Clusters start at the newest cluster version (paxos.Reads), and so use every feature of the protocol. A tenth of them
+// start one version earlier instead, and are upgraded during the first phase. Independently, half of the worlds have
+// machines, and half have packs. The members change in two of three worlds without machines.
 //
 // In a world of machines (DrawMachines) the four nodes of a machine crash, pause, are cut off and lose their disks
 // together, and the core is a quorum of whole machines. Some of these worlds end with an old volume that is put back.

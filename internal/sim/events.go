@@ -135,7 +135,7 @@ func (w *World) sendTo(p *process, departure int64, e paxos.Envelope, to *host) 
 	}
 	var pair *duplicatePair
 	if n.Twice > 0 && w.rng.IntN(million) < n.Twice {
-		w.counts.Twice++
+		w.counts.MessagesDuplicated++
 		pair = &duplicatePair{}
 		w.schedulePacket(p, departure, e, to, n, pair)
 	}
@@ -151,7 +151,7 @@ func (w *World) schedulePacket(p *process, departure int64, e paxos.Envelope, to
 	pair *duplicatePair) {
 	delay := n.Least + w.rng.Int64N(n.Most-n.Least+1)
 	if n.Late > 0 && w.rng.IntN(million) < n.Late {
-		w.counts.Late++
+		w.counts.MessagesDelayed++
 		delay += w.rng.Int64N(n.LateMost)
 	}
 	if slow := w.links[p.host.number][to.number].slow; slow > 0 {
@@ -207,7 +207,7 @@ func (w *World) deliverPacket(i int32) {
 		if pkt.pair.to == nil {
 			pkt.pair.to = p
 		} else if p = pkt.pair.to; p.ended {
-			w.counts.Lost++
+			w.counts.MessagesLost++
 			return
 		}
 	}
@@ -225,7 +225,7 @@ func (w *World) deliverPacket(i int32) {
 func (w *World) enqueue(p *process, e paxos.Envelope) {
 	w.takeMissedTicks(p)
 	if len(p.inbox) >= inboxSize {
-		w.counts.Lost++
+		w.counts.MessagesLost++
 		return
 	}
 	p.inbox = append(p.inbox, node.Item{Envelope: e})

@@ -19,14 +19,14 @@ import (
 
 // faultEffects records a fault's effects, so that they can be undone.
 type faultEffects struct {
-	links              []*link // the links that are cut or slowed
-	delay              int64   // the links' extra delay; 0 if they are cut
-	hosts              []*host // the hosts that are kept down
-	secondProcess      *process
-	fullHost           *host
-	unawareHost        *host
-	falsifiesDiscovery bool
-	extraTime          int64 // time added to the fault's duration
+	links              []*link  // the links that are cut or slowed
+	delay              int64    // the links' extra delay; 0 if they are cut
+	hosts              []*host  // the hosts that are kept down
+	secondProcess      *process // of the two processes of one node, the process that ends with the fault
+	fullHost           *host    // the acceptor whose disk is reported as almost full
+	blockedLearner     *host    // the learner whose messages are blocked, so that it misses a change of members
+	falsifiesDiscovery bool     // discovery names wrong leaders, and leaves nodes out
+	extraTime          int64    // time added to the fault's duration
 }
 
 // beginFault starts the i-th fault of the scenario.
@@ -46,8 +46,11 @@ func (w *World) beginFault(i int) {
 	if !ok {
 		return // the fault had no target
 	}
-	if !slices.Contains([]FaultKind{AfterSync, MidWrite, DiskError, SyncError, NoSpace, Stall, Rival}, f.Kind) {
-		w.counts.Faults[f.Kind]++ // the listed kinds are counted later, when they take effect
+	// These kinds only prepare a later event, such as a failed write or a second proposer's campaign. They are counted
+	// when that event happens.
+	countedLater := []FaultKind{AfterSync, MidWrite, DiskError, SyncError, NoSpace, Stall, RivalCampaign}
+	if !slices.Contains(countedLater, f.Kind) {
+		w.counts.Faults[f.Kind]++
 	}
 	w.traceFault(f, h, effects)
 	w.events.schedule(w.now+f.For+effects.extraTime, faultEnds, int32(i))
@@ -81,8 +84,8 @@ func (w *World) endFault(i int) {
 			w.startLater(effects.secondProcess.host, 1)
 		}
 	}
-	if effects.unawareHost != nil {
-		effects.unawareHost.unawareFaults--
+	if effects.blockedLearner != nil {
+		effects.blockedLearner.blockingFaults--
 	}
 	if effects.falsifiesDiscovery {
 		w.discoveryFaults--
@@ -149,7 +152,7 @@ func (w *World) faultProcess(f *Fault, h *host, effects *faultEffects) bool {
 		w.turn(p, ticks)
 		w.wakeLater(p)
 		return true
-	case Twin:
+	case SecondProcess:
 		if !running || h.disk != nil || len(h.processes) > 1 {
 			return false
 		}
@@ -164,7 +167,7 @@ func (w *World) faultProcess(f *Fault, h *host, effects *faultEffects) bool {
 		p.stopping = true
 		p.proposer.Stop(w.hosts[w.scenario.Acceptors+f.Other%w.scenario.Proposers].id, 1+int(f.Dice%10))
 		return true
-	case Lies:
+	case FalseDiscovery:
 		w.discoveryFaults++
 		effects.falsifiesDiscovery = true
 		return true
@@ -293,10 +296,10 @@ func (w *World) watchDiskLimit(p *process) {
 	used := p.disk.Stats().DiskBytes
 	switch {
 	case !p.full && used > limit*9/10:
-		w.counts.Full++
+		w.counts.DisksFilled++
 		p.reportDiskSpace(paxos.DiskSpace{Full: true, Truncate: true})
 	case p.full && used < limit*85/100:
-		w.counts.Room++
+		w.counts.DisksFreed++
 		p.reportDiskSpace(paxos.DiskSpace{})
 	}
 }

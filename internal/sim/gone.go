@@ -62,7 +62,7 @@ func (w *World) deliverHint(hint closedPortHint) {
 		return
 	}
 	for _, p := range hint.to.processes {
-		w.counts.Gone++
+		w.counts.ClosedPortHints++
 		w.tracef(hint.to.id, "finds that nobody listens at %s", hint.about.id)
 		w.enqueue(p, paxos.Envelope{To: hint.to.id, Message: paxos.Gone{Node: hint.about.id}})
 	}

@@ -25,23 +25,23 @@ import (
 // host is a simulated computer that runs one node. Acceptors and learners have a disk. A fault may start a second
 // process of the node.
 type host struct {
-	id            paxos.NodeID
-	number        int
-	role          paxos.RoleName
-	machine       *machine // nil for a single node
-	disk          *memfs.Disk
-	processes     []*process
-	seeds         paxos.Seeds
-	identity      paxos.Identity // as last written
-	dormant       bool           // does not run yet, or never runs again
-	wasListed     bool           // a learner that a configuration has listed since its disk was new
-	doomed        bool           // a fault may destroy its disk; used only if the members never change
-	diskLost      bool           // a fault has destroyed or damaged its disk
-	core          bool           // belongs to the core: the hosts that are repaired first (see World.heal)
-	wasMember     bool           // its disk has had the standing Member
-	downFaults    int            // number of active faults that keep it from running
-	unawareFaults int            // number of active Unaware faults, which block a learner's messages
-	startPlanned  bool           // a start event is scheduled
+	id             paxos.NodeID
+	number         int
+	role           paxos.RoleName
+	machine        *machine // nil for a single node
+	disk           *memfs.Disk
+	processes      []*process
+	seeds          paxos.Seeds
+	identity       paxos.Identity // as last written
+	dormant        bool           // does not run yet, or never runs again
+	wasListed      bool           // a learner that a configuration has listed since its disk was new
+	doomed         bool           // a fault may destroy its disk; used only if the members never change
+	diskLost       bool           // a fault has destroyed or damaged its disk
+	core           bool           // belongs to the core: the hosts that are repaired first (see World.heal)
+	wasMember      bool           // its disk has had the standing Member
+	downFaults     int            // number of active faults that keep it from running
+	blockingFaults int            // number of active UnawareLearner faults, which block a learner's messages
+	startPlanned   bool           // a start event is scheduled
 }
 
 // process is one run of a node, from its start to its end.
@@ -158,7 +158,7 @@ func (w *World) startProcess(h *host) {
 	p.loop = node.New(options)
 	w.processes = append(w.processes, p)
 	h.processes = append(h.processes, p)
-	w.counts.Starts++
+	w.counts.ProcessStarts++
 	w.tracef(h.id, "starts, as process %d", p.number)
 	w.events.schedule(w.now+1+w.rng.Int64N(tick), processTicks, p.index)
 	w.sendDirectory(p)
@@ -287,7 +287,7 @@ func (w *World) endProcess(p *process) {
 			break
 		}
 	}
-	w.counts.Ends++
+	w.counts.ProcessEnds++
 	w.tracef(h.id, "ends, process %d", p.number)
 	if len(h.processes) == 0 {
 		w.reportClosedPort(h)

@@ -98,7 +98,8 @@ func (w *World) checkReady(p *process, ballot paxos.Ballot) {
 	}
 	for _, config := range []*paxos.Configuration{c, c.Before} {
 		if n := config.Count(answeredLately); n < int(max(config.Read, config.Write)) {
-			w.object("ready", p.host.id, 0, "it stands with ballot %v, and %d disks of configuration %d answer it",
+			w.object("ready", p.host.id, 0,
+				"it campaigns with ballot %v, but only %d disks of configuration %d answer it",
 				ballot, n, config.Number)
 		}
 	}
@@ -108,7 +109,7 @@ func (w *World) checkReady(p *process, ballot paxos.Ballot) {
 func (w *World) checkWriteQuorum(p *process, slot paxos.Slot) {
 	if n, voters := w.countVoters(p.evidence.ballot, p.evidence.accepted[slot]); n < int(voters.Write) {
 		w.object("counted", p.host.id, slot,
-			"it is told to be chosen, and %d acceptors said that they accepted it under %v", n, p.evidence.ballot)
+			"the slot is announced as chosen, but only %d acceptors reported a vote under %v", n, p.evidence.ballot)
 	}
 }
 
@@ -116,7 +117,7 @@ func (w *World) checkWriteQuorum(p *process, slot paxos.Slot) {
 func (w *World) checkBallot(p *process, ballot paxos.Ballot, chosen paxos.Slot) {
 	evidence := &p.evidence
 	if ballot == evidence.preempted {
-		w.object("preempted", p.host.id, 0, "it leads on under ballot %v, and was told of a higher promise", ballot)
+		w.object("preempted", p.host.id, 0, "it still leads under ballot %v, despite a higher promise", ballot)
 	}
 	if evidence.ballot == ballot {
 		for ; evidence.firstUnchosen < chosen; evidence.firstUnchosen++ {
@@ -141,7 +142,8 @@ func (w *World) checkProposals(p *process, m paxos.Accept) {
 		slot := m.Proposals[i].Slot
 		if slot >= max(p.evidence.firstFree, m.Chosen+paxos.Slot(w.scenario.Window)) {
 			w.object("window", p.host.id, slot,
-				"it is proposed, and all is chosen only below slot %d; the window is %d", m.Chosen, w.scenario.Window)
+				"the slot is proposed while the chosen log ends below slot %d; the window is %d",
+				m.Chosen, w.scenario.Window)
 		}
 		if slot <= w.highestSlot {
 			continue // proposed before

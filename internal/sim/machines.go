@@ -151,7 +151,7 @@ var machineFaults = [...]struct {
 func (c *Counts) countMachineFaults() {
 	for i, f := range machineFaults {
 		for _, kind := range f.kinds {
-			c.MachineFaults[i] += c.Machines * c.Faults[kind]
+			c.MachineFaults[i] += c.SeedsWithMachines * c.Faults[kind]
 		}
 	}
 }
@@ -160,8 +160,8 @@ func (c *Counts) countMachineFaults() {
 func (c *Counts) machineCounts() map[string]int64 {
 	named := map[string]int64{
 		"machines with an old volume": c.OldVolumes,
-		"conditional puts in bundles": c.Conditional,
-		"ticks put off by a rest":     c.Rested,
+		"conditional puts in bundles": c.ConditionalPuts,
+		"ticks put off by a rest":     c.TicksPostponed,
 	}
 	for i, f := range machineFaults {
 		named[f.name] = c.MachineFaults[i]
@@ -204,7 +204,7 @@ func (w *World) postponesTick(p *process) bool {
 		return false
 	}
 	p.missedTicks++
-	w.counts.Rested++
+	w.counts.TicksPostponed++
 	return true
 }
 

@@ -50,13 +50,14 @@ func TestMachinesHealAfterTwoOfFiveAreLost(t *testing.T) {
 		s.Faults = append(s.Faults, Fault{At: 5 * second, Kind: EmptyDisk, Host: i, For: second})
 	}
 	r := Run(&s, nil)
-	if len(r.Objections) > 0 || r.Faults[EmptyDisk] != 2 || r.Healed == 0 || r.OldVolumes != 1 || r.Conditional == 0 {
+	if len(r.Objections) > 0 || r.Faults[EmptyDisk] != 2 || r.DisksHealed == 0 || r.OldVolumes != 1 ||
+		r.ConditionalPuts == 0 {
 		t.Errorf("got %+v, want no violation, 2 emptied disks, a healed disk, 1 old volume and a conditional put", r)
 	}
 }
 
 func TestMachineFaultsThatNeverHappenFailARun(t *testing.T) {
-	sums := Sums{Seeds: FewSeeds, Counts: Counts{Machines: FewSeeds}}
+	sums := Sums{Seeds: FewSeeds, Counts: Counts{SeedsWithMachines: FewSeeds}}
 	for _, name := range []string{"crashed", "paused", "cut off", "with a full disk", "that lost", "with an old"} {
 		if err := sums.Enough(); err == nil || !strings.Contains(err.Error(), "no machines "+name) {
 			t.Errorf("Enough does not report that no machines %s were counted: %v", name, err)

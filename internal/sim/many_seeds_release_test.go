@@ -17,9 +17,9 @@ func TestEveryMembershipFaultHappensAndHasItsEffect(t *testing.T) {
 			}
 		}
 		for what, n := range map[string]int64{
-			"a complete change": all.Completed, "a disk healed": all.Healed,
-			"a damaged disk restarted blank": all.PutAside,
-			"a cluster recovered":            all.Recovered,
+			"a complete change": all.CompletedChanges, "a disk healed": all.DisksHealed,
+			"a damaged disk restarted blank": all.DisksPutAside,
+			"a cluster recovered":            all.ClustersRecovered,
 		} {
 			if n == 0 {
 				list = append(list, what)

@@ -96,7 +96,7 @@ type membership struct {
 	healing      []paxos.Configure // the proposed changes that no operator asked for
 	byOperator   bool              // true while an operator asks for a change
 	learnerLost  bool
-	rivalPending bool // a Rival fault (a second proposer campaigns) has not taken effect yet
+	rivalPending bool // a RivalCampaign fault has not taken effect yet
 	// quorumLost is set when a configuration has lost too many disks. Safety must still hold, but progress is not
 	// required.
 	quorumLost bool
@@ -197,11 +197,11 @@ func (w *World) members() paxos.Members {
 // recordChange updates the counts and the hosts when configuration c replaces old.
 func (w *World) recordChange(old, c *paxos.Configuration) {
 	if c.Complete() {
-		w.counts.Completed++
+		w.counts.CompletedChanges++
 	}
 	if slices.ContainsFunc(w.membership.healing,
 		func(h paxos.Configure) bool { return h.Base == old.At && h.Equal(&c.Set) }) {
-		w.counts.Healed++
+		w.counts.DisksHealed++
 	}
 	for _, h := range w.hosts {
 		h.wasListed = h.wasListed || old.ListsLearner(h.id)
@@ -323,7 +323,7 @@ func (w *World) restartBlank(h *host) {
 	}
 	w.killNode(h)
 	if node.BeginAnew(h.disk, dir, nil) == nil {
-		w.counts.PutAside++
+		w.counts.DisksPutAside++
 		w.traceEvent(h.id, "puts its files aside", "", nil)
 	}
 	w.startLater(h, 1)

@@ -66,9 +66,9 @@ func TestARecoveredClusterServesAndChangesItsMembers(t *testing.T) {
 	w := newWorld(&s, nil)
 	r := w.run()
 	c := w.members().Configuration
-	if len(r.Objections) > 0 || r.Recovered != 1 || r.Writes < 50 || c.Number != 2 || !c.Complete() {
+	if len(r.Objections) > 0 || r.ClustersRecovered != 1 || r.Writes < 50 || c.Number != 2 || !c.Complete() {
 		t.Errorf("objections %v, %d recovered, %d writes, configuration %+v; want none, 1, 50 or more, 2 complete",
-			r.Objections, r.Recovered, r.Writes, c)
+			r.Objections, r.ClustersRecovered, r.Writes, c)
 	}
 }
 

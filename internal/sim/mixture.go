@@ -23,31 +23,31 @@ type FaultKind string
 
 // The kinds of fault.
 const (
-	Kill       FaultKind = "kill"        // a process ends at once; its disk keeps the unsynced data
-	Power      FaultKind = "power"       // a host loses power; a random part of its unsynced data survives
-	Blackout   FaultKind = "blackout"    // all acceptors and learners lose their power at once
-	MidWrite   FaultKind = "mid-write"   // the power fails in the middle of a future disk operation
-	AfterSync  FaultKind = "after-sync"  // killed after a sync, when only some of its messages are sent
-	Pause      FaultKind = "pause"       // a process freezes, and later continues
-	CutOneWay  FaultKind = "cut-one-way" // nothing passes from a host to another
-	CutBoth    FaultKind = "cut"         // nothing passes between two hosts
-	Isolate    FaultKind = "isolate"     // nothing passes between a host and all others
-	Split      FaultKind = "split"       // nothing passes between two groups
-	Bridge     FaultKind = "bridge"      // like Split, but one host hears both groups
-	SlowLink   FaultKind = "slow-link"   // messages between two hosts are delayed
-	SlowHost   FaultKind = "slow-host"   // all messages of a host are delayed, by up to six election timeouts
-	ClockJump  FaultKind = "clock-jump"  // a process's clock is set ahead
-	DiskError  FaultKind = "disk-error"  // a future disk operation fails
-	SyncError  FaultKind = "sync-error"  // a future sync fails
-	NoSpace    FaultKind = "no-space"    // a future write finds the disk full, and is cut short
-	AlmostFull FaultKind = "almost-full" // an acceptor is told that its disk has little room left
-	Stall      FaultKind = "stall"       // a sync takes very long
-	Twin       FaultKind = "twin"        // a second process of a proposer or client service runs beside the first
-	HandOver   FaultKind = "hand-over"   // a proposer is stopped in an orderly way
-	Lies       FaultKind = "lies"        // discovery names wrong leaders and leaves nodes out
-	BitFlip    FaultKind = "bit-flip"    // a bit flips on a disk that the cluster can spare
-	EmptyDisk  FaultKind = "empty-disk"  // a disk that the cluster can spare is replaced by an empty one
-	OtherDisk  FaultKind = "other-disk"  // such a disk is replaced by a copy of another node's
+	Kill           FaultKind = "kill"        // a process ends at once; its disk keeps the unsynced data
+	Power          FaultKind = "power"       // a host loses power; a random part of its unsynced data survives
+	Blackout       FaultKind = "blackout"    // all acceptors and learners lose their power at once
+	MidWrite       FaultKind = "mid-write"   // the power fails in the middle of a future disk operation
+	AfterSync      FaultKind = "after-sync"  // killed after a sync, when only some of its messages are sent
+	Pause          FaultKind = "pause"       // a process freezes, and later continues
+	CutOneWay      FaultKind = "cut-one-way" // nothing passes from a host to another
+	CutBoth        FaultKind = "cut"         // nothing passes between two hosts
+	Isolate        FaultKind = "isolate"     // nothing passes between a host and all others
+	Split          FaultKind = "split"       // nothing passes between two groups
+	Bridge         FaultKind = "bridge"      // like Split, but one host hears both groups
+	SlowLink       FaultKind = "slow-link"   // messages between two hosts are delayed
+	SlowHost       FaultKind = "slow-host"   // all messages of a host are delayed, by up to six election timeouts
+	ClockJump      FaultKind = "clock-jump"  // a process's clock is set ahead
+	DiskError      FaultKind = "disk-error"  // a future disk operation fails
+	SyncError      FaultKind = "sync-error"  // a future sync fails
+	NoSpace        FaultKind = "no-space"    // a future write finds the disk full, and is cut short
+	AlmostFull     FaultKind = "almost-full" // an acceptor is told that its disk has little room left
+	Stall          FaultKind = "stall"       // a sync takes very long
+	SecondProcess  FaultKind = "twin"        // a proposer or client service runs twice at once
+	HandOver       FaultKind = "hand-over"   // a proposer is stopped in an orderly way
+	FalseDiscovery FaultKind = "lies"        // discovery names wrong leaders and leaves nodes out
+	BitFlip        FaultKind = "bit-flip"    // a bit flips on a disk that the cluster can spare
+	EmptyDisk      FaultKind = "empty-disk"  // a disk that the cluster can spare is replaced by an empty one
+	OtherDisk      FaultKind = "other-disk"  // such a disk is replaced by a copy of another node's
 )
 
 // These kinds occur only in scenarios whose members change. A waiting disk is one that is ready to join. A
@@ -62,20 +62,23 @@ const (
 	NewcomerDies  FaultKind = "newcomer-dies"  // a disk that is new in the newest configuration is lost
 	LearnerDies   FaultKind = "learner-dies"   // a learner never runs again
 	Wipe          FaultKind = "wipe"           // the disks of former members are deleted
-	// LongAgo lets an acceptor, a proposer and a learner hear only each other, for many membership changes.
-	LongAgo FaultKind = "long-ago"
-	// Unaware replaces all disks. A learner that knows the new configuration, but not that it has begun, hears only the
-	// answers to its reads.
-	Unaware FaultKind = "unaware"
-	// Rival makes a second proposer campaign when a proposer next campaigns in a configuration that has not begun.
-	Rival FaultKind = "rival"
+	// LongIsolation lets an acceptor, a proposer and a learner hear only each other, for many membership changes.
+	LongIsolation FaultKind = "long-ago"
+	// UnawareLearner replaces all disks. A learner that knows the new configuration, but not that it has begun,
+	// receives only the answers to its reads.
+	UnawareLearner FaultKind = "unaware"
+	// RivalCampaign makes a second proposer campaign when a proposer next campaigns in a configuration that has not
+	// begun.
+	RivalCampaign FaultKind = "rival"
 )
 
 // faultWeights has the relative frequency of each kind, for the seeds that have that kind.
 var faultWeights = []faultWeight{
-	{Kill, 12}, {Power, 12}, {Blackout, 3}, {MidWrite, 8}, {AfterSync, 8}, {Pause, 8}, {CutOneWay, 8}, {CutBoth, 8}, {Isolate, 6}, {Split, 4}, {Bridge, 3},
-	{SlowLink, 4}, {SlowHost, 6}, {ClockJump, 4}, {DiskError, 3}, {SyncError, 3}, {NoSpace, 2}, {AlmostFull, 2}, {Stall, 4}, {Twin, 3}, {HandOver, 4}, {Lies, 3},
-	{BitFlip, 1}, {EmptyDisk, 1}, {OtherDisk, 1},
+	{Kill, 12}, {Power, 12}, {Blackout, 3}, {MidWrite, 8}, {AfterSync, 8},
+	{Pause, 8}, {CutOneWay, 8}, {CutBoth, 8}, {Isolate, 6}, {Split, 4},
+	{Bridge, 3}, {SlowLink, 4}, {SlowHost, 6}, {ClockJump, 4}, {DiskError, 3},
+	{SyncError, 3}, {NoSpace, 2}, {AlmostFull, 2}, {Stall, 4}, {SecondProcess, 3},
+	{HandOver, 4}, {FalseDiscovery, 3}, {BitFlip, 1}, {EmptyDisk, 1}, {OtherDisk, 1},
 }
 
 type faultWeight struct {
@@ -85,9 +88,9 @@ type faultWeight struct {
 
 // memberFaultWeights has the relative frequencies of the faults that are added in worlds whose members change.
 var memberFaultWeights = []faultWeight{
-	{AddMember, 6}, {RemoveMember, 5}, {ReplaceMember, 8}, {AnyMembers, 8}, {Resize, 4}, {OtherLearners, 6},
-	{NewcomerDies, 1}, {LearnerDies, 1}, {Wipe, 3}, {LongAgo, 1}, {Unaware, 3}, {Rival, 3},
-	{EmptyDisk, 4}, {BitFlip, 2},
+	{AddMember, 6}, {RemoveMember, 5}, {ReplaceMember, 8}, {AnyMembers, 8}, {Resize, 4},
+	{OtherLearners, 6}, {NewcomerDies, 1}, {LearnerDies, 1}, {Wipe, 3}, {LongIsolation, 1},
+	{UnawareLearner, 3}, {RivalCampaign, 3}, {EmptyDisk, 4}, {BitFlip, 2},
 }
 
 // FaultKinds returns all kinds of fault.
@@ -98,10 +101,10 @@ func FaultKinds() (list []FaultKind) {
 	return paxos.Union(list)
 }
 
-// hitsMachines reports whether scenarios of whole machines have faults of this kind. They have no Twin fault, because a
-// machine's directory is locked against a second process.
+// hitsMachines reports whether scenarios of whole machines have faults of this kind. They have no SecondProcess fault,
+// because a machine's directory is locked against a second process.
 func (k FaultKind) hitsMachines() bool {
-	return k != Twin && slices.ContainsFunc(faultWeights, func(s faultWeight) bool { return s.kind == k })
+	return k != SecondProcess && slices.ContainsFunc(faultWeights, func(s faultWeight) bool { return s.kind == k })
 }
 
 // drawFaults schedules faults over the first phase of a run, which lasts s.Safety, with random pauses between them. It

@@ -36,15 +36,15 @@ func (w *World) faultMembers(f *Fault, effects *faultEffects) bool {
 		return true
 	case Wipe:
 		return w.wipeFormerMembers()
-	case LongAgo:
+	case LongIsolation:
 		w.cutOffTogether(d, c, effects)
 		return true
-	case Rival:
+	case RivalCampaign:
 		w.membership.rivalPending = true
 		return true
-	case Unaware:
-		effects.unawareHost, effects.extraTime = w.byID[c.Learners[d.IntN(len(c.Learners))]][0], 3*second
-		effects.unawareHost.unawareFaults++
+	case UnawareLearner:
+		effects.blockedLearner, effects.extraTime = w.byID[c.Learners[d.IntN(len(c.Learners))]][0], 3*second
+		effects.blockedLearner.blockingFaults++
 		// If this change is not made, a later one may trigger the fault.
 		w.askForChange(d, paxos.Configure{Base: c.At, Set: w.drawSet(d, f.Kind, c)})
 		return true
@@ -52,23 +52,23 @@ func (w *World) faultMembers(f *Fault, effects *faultEffects) bool {
 	return false
 }
 
-// startRivalCampaign applies the fault Rival: it asks another proposer to campaign. Campaigning is always safe, and the
-// other proposer may campaign in the previous configuration, with a higher number.
+// startRivalCampaign applies the fault RivalCampaign: it asks another proposer to campaign. Campaigning is always safe,
+// and the other proposer may campaign in the previous configuration, with a higher number.
 func (w *World) startRivalCampaign(p *process, ballot paxos.Ballot) {
 	if !w.membership.rivalPending || w.coreHealed {
 		return
 	}
 	if to := w.hosts[w.scenario.Acceptors+w.rng.IntN(w.scenario.Proposers)]; to != p.host {
 		w.membership.rivalPending = false
-		w.counts.Faults[Rival]++
+		w.counts.Faults[RivalCampaign]++
 		w.send(p, w.now, p.role.Header().Envelope(to.id, paxos.Handover{Ballot: ballot}))
 	}
 }
 
-// isMessageBlocked reports whether the fault Unaware keeps the message m from the learner p. That fault blocks all
-// messages but the answers to reads, while the learner knows a configuration that has not begun.
+// isMessageBlocked reports whether the fault UnawareLearner keeps the message m from the learner p. That fault blocks
+// all messages but the answers to reads, while the learner knows a configuration that has not begun.
 func (p *process) isMessageBlocked(m paxos.Message) bool {
-	if p.host.unawareFaults == 0 || p.world.coreHealed || m.Kind() == paxos.KindHighestIs {
+	if p.host.blockingFaults == 0 || p.world.coreHealed || m.Kind() == paxos.KindHighestIs {
 		return false
 	}
 	c := p.learner.Known().Configuration
@@ -86,7 +86,7 @@ func (w *World) drawSet(d *rand.Rand, kind FaultKind, c *paxos.Configuration) pa
 		leave = 1 + d.IntN(2)
 	case ReplaceMember:
 		leave, join = 1, 1
-	case Unaware: // the old disks never see the values that the new disks choose
+	case UnawareLearner: // the old disks never see the values that the new disks choose
 		leave, join = len(disks), len(waiting)
 	case AnyMembers:
 		leave, join = d.IntN(len(disks)+1), d.IntN(len(waiting)+1)

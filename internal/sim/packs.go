@@ -27,7 +27,7 @@ type Packs struct {
 	After paxos.Slot `json:"after"`
 	// Bytes is the size of a full pack.
 	Bytes int64 `json:"bytes"`
-	// Revisions is the length of the history. A short one leaves many dead values to collect.
+	// Revisions is how many old revisions the store keeps. A low number leaves many dead values to collect.
 	Revisions uint64 `json:"revisions"`
 	// Spare is how many bytes of extra log the acceptors keep for slow learners (learner.Config.SpareBytes).
 	Spare paxos.Number `json:"spare"`
@@ -57,7 +57,7 @@ func (w *World) newShelf(h *host) snapshot.Shelf {
 	}
 	return packs.New(packs.Options{FS: h.disk, Dir: dir, ID: w.randomID(), PackBytes: w.scenario.Packs.Bytes,
 		Warn: func(err error) {
-			if w.counts.Flaws++; !h.diskLost {
+			if w.counts.DamagedPacks++; !h.diskLost {
 				w.object("snapshot", h.id, 0, "nothing was done to its disk, and a pack is damaged: %v", err)
 			}
 		},
@@ -75,7 +75,7 @@ func (s *Scenario) spareBytes() paxos.Number {
 // copiesFor yields the other running learners' copies of the value that head describes.
 func (w *World) copiesFor(asker *host, head kv.Head) iter.Seq[string] {
 	return func(yield func(string) bool) {
-		w.counts.Unreadable++
+		w.counts.DamagedValues++
 		for _, h := range w.hosts {
 			for _, p := range h.processes {
 				if h != asker && p.machine != nil &&
@@ -129,7 +129,7 @@ func (c *Counts) packCounts() map[string]int64 {
 	return map[string]int64{
 		"roots saved":            c.RootsSaved,
 		"roots fetched":          c.RootsFetched,
-		"damaged packs found":    c.Flaws,
-		"values asked of others": c.Unreadable,
+		"damaged packs found":    c.DamagedPacks,
+		"values asked of others": c.DamagedValues,
 	}
 }

@@ -35,7 +35,7 @@ func newCustom(machine custom.StateMachine, o rsm.Options) *custom.Machine {
 	return custom.New(custom.NewGuard(machine, custom.GuardOptions{CopiesViews: true}), custom.Config{Options: o})
 }
 
-// storeMachine is the store, with a short history. It implements node.Machine.
+// storeMachine is the store, set to keep few old revisions. It implements node.Machine.
 type storeMachine struct {
 	*kv.Machine
 	packs *Packs

@@ -62,7 +62,7 @@ func mustApply(m *kv.Machine, c paxos.Command) {
 	value := paxos.Value{Time: m.Time() + 1000, Commands: []paxos.Command{c}}
 	outcomes, err := m.Apply(paxos.Entry{Slot: m.Applied(), Value: value})
 	if err != nil || outcomes[0].Verdict != paxos.Applied {
-		panic(fmt.Sprintf("sim: a command of the past was not applied: %v, %v", outcomes, err))
+		panic(fmt.Sprintf("sim: a command for the backup was not applied: %v, %v", outcomes, err))
 	}
 }
 

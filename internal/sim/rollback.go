@@ -66,11 +66,11 @@ func (w *World) rollBackDisk() {
 		// reveals the old disk.
 		return
 	}
-	w.counts.PutBack++
+	w.counts.DisksRolledBack++
 	w.runUntil(w.now+10*second, nil)
 	for _, p := range witnesses {
 		if !p.ended && len(w.objections) == 0 && !p.distrusts(h.id) {
-			w.object("clone", p.host.id, 0, "the disk of %s was put back as it was, and its word still counts here", h.id)
+			w.object("clone", p.host.id, 0, "the disk of %s was rolled back, but this node still trusts it", h.id)
 		}
 	}
 }

@@ -15,70 +15,12 @@ import (
 // converge. The judge is package audit's checker of what nodes write, send and apply. World.object records a violation
 // (an objection), which ends the run.
 
-// Counts are the totals of one run, or of many.
-type Counts struct {
-	// Events counts the scheduled events that came due: arrivals of messages (even if no process runs there), ticks,
-	// wake-ups, snapshot keepers' tasks, users' calls and their answers, starts, beginnings and ends of faults, and
-	// rounds of discovery.
-	Events   int64
-	Messages int64 // that arrived
-	Lost     int64 // messages lost
-	Twice    int64 // messages duplicated
-	Late     int64 // messages with an extra delay
-	Gone     int64 // hints that a proposer's port is closed
-	Ticks    int64
-	DiskOps  int64 // operations on disks
-	Starts   int64 // of processes
-	Ends     int64 // of processes
-	Tripped  int64 // processes killed between a sync and its sends
-	Kept     int64 // tasks done by snapshot keepers
-	Applied  int64 // slots that a learner applied
-	// Installed counts the snapshots that learners restored.
-	Installed int64
-	Calls     int64
-	Writes    int64 // acknowledged
-	Reads     int64
-	Bounded   int64 // the Reads that were bounded
-	Judged    int64 // calls that porcupine judged
-	PutBack   int64 // disks that were rolled back at the end of a world
-	Slots     int64 // chosen
-	Leaders   int64 // ballots under which something was proposed
-	Micros    int64 // simulated time
-	Full      int64 // times that a small disk became full
-	Room      int64 // times that it had room again
-	Restored  int64 // clusters that were formed from a state
-	Recovered int64 // the Restored clusters that began as after the loss of a quorum
-	Fixed     int64 // worlds whose members never change
-	Changes   int64 // configurations after the first
-	Completed int64 // the Changes that were completed
-	Healed    int64 // disks that were replaced without an operator
-	PutAside  int64 // damaged disks that restarted blank
-	Faults    map[FaultKind]int64
-
-	Upgrades          int64 // worlds with an upgrade
-	OldWrites         int64 // writes that were acknowledged before an upgrade
-	MachinesWithPacks int64 // worlds that have both
-
-	Packs        int64 // worlds with packs
-	RootsSaved   int64 // a root is a snapshot whose values are in packs
-	RootsFetched int64
-	Flaws        int64 // damaged packs that a learner found
-	Unreadable   int64 // damaged values that other learners were asked for
-
-	Machines    int64 // worlds of machines
-	OldVolumes  int64 // machines that got an old volume back
-	Conditional int64 // conditional puts in bundles that were acknowledged
-	Rested      int64 // ticks that a resting loop postponed
-	// MachineFaults counts the Faults that hit whole machines, in the order of machineFaults.
-	MachineFaults [len(machineFaults)]int64
-}
-
 // Result is the outcome of a run.
 type Result struct {
 	Counts
 	Objections []audit.Objection // the violations found; nil if there are none
-	// At is the number of the event after which the first objection was found.
-	At int64
+	// FailedAtEvent is how many events had run when the first objection was found.
+	FailedAtEvent int64
 	// Steps are the chosen commands of a Program.
 	Steps []Step
 }
@@ -92,7 +34,7 @@ func (w *World) run() (r Result) {
 	defer func() {
 		if what := recover(); what != nil {
 			w.object("panic", "", 0, "%v\n%s", what, debug.Stack())
-			r = Result{Counts: w.counts, Objections: w.objections, At: w.counts.Events}
+			r = Result{Counts: w.counts, Objections: w.objections, FailedAtEvent: w.counts.Events}
 		}
 	}()
 	s := w.scenario
@@ -122,12 +64,12 @@ func (w *World) result() Result {
 	}
 	c.countMachineFaults()
 	seen := w.judge.Counts()
-	c.Slots, c.Leaders, c.Micros = int64(seen.Chosen), int64(seen.Elections), w.now
-	c.Changes = seen.Changes
+	c.Slots, c.Leaders, c.SimulatedMicros = int64(seen.Chosen), int64(seen.Elections), w.now
+	c.MemberChanges = seen.Changes
 	if w.scenario.Program != nil {
 		w.members() // applies the chosen log
 	}
-	return Result{Counts: *c, Objections: w.objections, At: c.Events, Steps: w.applied.steps}
+	return Result{Counts: *c, Objections: w.objections, FailedAtEvent: c.Events, Steps: w.applied.steps}
 }
 
 // heal is the second phase: the core (see chooseCore) is repaired, and must make progress. Everything else stays
@@ -299,7 +241,7 @@ func (w *World) checkStates() {
 	reference := w.newMachine()
 	if w.backup != nil {
 		if err := reference.Restore(w.backup.state); err != nil {
-			w.object("state", "", 0, "the state before the log cannot be taken: %v", err)
+			w.object("state", "", 0, "the backup cannot be restored: %v", err)
 			return
 		}
 	}
@@ -314,7 +256,7 @@ func (w *World) checkStates() {
 	for _, h := range w.hosts {
 		for _, p := range h.processes {
 			if p.machine != nil && w.isServing(h) && w.stateDigest(p.machine.Machine) != want {
-				w.object("state", h.id, p.machine.Applied()-1, "its state is not what the log makes of an empty one")
+				w.object("state", h.id, p.machine.Applied()-1, "its state differs from a replay of the chosen log")
 			}
 		}
 	}

@@ -17,8 +17,12 @@ func TestEnoughRejectsRunsWithLittleActivity(t *testing.T) {
 		t.Fatal(err)
 	}
 	for what, change := range map[string]func(*Sums){
-		"events": func(s *Sums) { s.Events = 1 }, "slots": func(s *Sums) { s.Slots = 0 }, "faults": func(s *Sums) { s.Faults = nil },
-		"time": func(s *Sums) { s.Micros *= 1000 }, "writes": func(s *Sums) { s.Writes = 0 }, "a kind of fault": func(s *Sums) { s.Seeds = 1000; s.Faults[Twin] = 0 },
+		"events":          func(s *Sums) { s.Events = 1 },
+		"slots":           func(s *Sums) { s.Slots = 0 },
+		"faults":          func(s *Sums) { s.Faults = nil },
+		"time":            func(s *Sums) { s.SimulatedMicros *= 1000 },
+		"writes":          func(s *Sums) { s.Writes = 0 },
+		"a kind of fault": func(s *Sums) { s.Seeds = 1000; s.Faults[SecondProcess] = 0 },
 	} {
 		reduced := sums
 		reduced.Faults = map[FaultKind]int64{Kill: sums.AllFaults()}
@@ -47,7 +51,8 @@ func TestShrinkReducesAFailingScenario(t *testing.T) {
 		t.Errorf("Shrink left %d of %d faults, %d users and the objections %v; want a smaller failing scenario",
 			len(small.Faults), faults, small.Users, r.Objections)
 	}
-	if again := Run(&small, nil); len(again.Objections) == 0 || again.Objections[0] != r.Objections[0] || again.At != r.At {
+	if again := Run(&small, nil); len(again.Objections) == 0 || again.Objections[0] != r.Objections[0] ||
+		again.FailedAtEvent != r.FailedAtEvent {
 		t.Errorf("the replay has the objections %v, want %v", again.Objections, r.Objections)
 	}
 }

@@ -34,7 +34,7 @@ func TestRegressionScenariosPass(t *testing.T) {
 			t.Fatalf("%s: %v", file, err)
 		}
 		if r := Run(&s, nil); len(r.Objections) > 0 {
-			t.Errorf("%s: after %d events: %v", file, r.At, r.Objections[0])
+			t.Errorf("%s: after %d events: %v", file, r.FailedAtEvent, r.Objections[0])
 		}
 	}
 }

@@ -24,12 +24,12 @@ func TestFullDiskIsFreedBeforeASnapshotIsDue(t *testing.T) {
 			}
 			if w.counts.Writes == before {
 				t.Fatalf("seed %d: no write was acknowledged from second %d to %d; disks were full %d times, and had room again %d times",
-					seed, 10*i, 10*(i+1), w.counts.Full, w.counts.Room)
+					seed, 10*i, 10*(i+1), w.counts.DisksFilled, w.counts.DisksFreed)
 			}
 		}
-		if w.counts.Full < 6 {
+		if w.counts.DisksFilled < 6 {
 			t.Errorf("seed %d: disks were full only %d times, want at least 6 for a meaningful test",
-				seed, w.counts.Full)
+				seed, w.counts.DisksFilled)
 		}
 	}
 }

@@ -67,7 +67,7 @@ func (w *World) turn(p *process, ticks int) {
 		w.judge.Sent(p.host.id, p.number, nil)
 	}
 	if p.killPoint.armed && p.wrote {
-		w.counts.Tripped++
+		w.counts.KillsAfterSync++
 		w.counts.Faults[AfterSync]++
 		w.traceEvent(p.host.id, "is killed after its sync", "", nil)
 		w.kill(p.host)
@@ -198,7 +198,7 @@ func (w *World) runKeeperTask(p *process) {
 		return
 	}
 	w.countRoots(task, answers)
-	w.counts.Kept++
+	w.counts.SnapshotTasks++
 	for _, a := range answers {
 		p.inbox = append(p.inbox, node.Item{Envelope: node.FromKeeper(p.host.id, a)})
 	}

@@ -26,7 +26,7 @@ type user struct {
 	reader      bool     // it only reads
 }
 
-// call is one operation of a user, as the history records it.
+// call is one operation of a user, with all that the checkers need to know about it.
 type call struct {
 	user         int
 	number       int
@@ -291,7 +291,7 @@ func (u *user) handleRead(m paxos.ReadIs) {
 		w.checkFresh(c, u.answerer)
 	} else {
 		w.checkAge(c, u.answerer, m.Since)
-		w.counts.Bounded++
+		w.counts.BoundedReads++
 	}
 	get := func() error {
 		return kv.Repairing(func() {
@@ -360,7 +360,7 @@ func (u *user) handleSettled(m paxos.Settled) {
 		c.status = done
 		w.counts.Writes++
 		if c.conditional {
-			w.counts.Conditional++
+			w.counts.ConditionalPuts++
 		}
 		result, err := kv.DecodeResult(m.Outcome.Result)
 		if err != nil && c.kind != programCommand {
@@ -375,7 +375,7 @@ func (u *user) handleSettled(m paxos.Settled) {
 		c.status = notApplied
 		w.checkNotApplied(c)
 	case m.Outcome.Verdict == paxos.KeyReused, m.Outcome.Verdict == paxos.Burnt:
-		w.object("idempotency", u.answerer.host.id, m.Outcome.Slot, "the key of %s is its own, and it is told: %v",
+		w.object("idempotency", u.answerer.host.id, m.Outcome.Slot, "the key %s is unique, but got the verdict %v",
 			c.idempotencyKey(), m.Outcome.Verdict)
 	default:
 		// The session ended, or the command came late. Ask for its outcome again, under the idempotency key.

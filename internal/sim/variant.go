@@ -80,21 +80,21 @@ func (c *Counts) countVariant(s *Scenario) {
 			*n++
 		}
 	}
-	count(&c.Fixed, s.Members == nil)
-	count(&c.Machines, s.Machines)
-	count(&c.Packs, s.Packs != nil)
-	count(&c.MachinesWithPacks, s.Machines && s.Packs != nil)
-	count(&c.Upgrades, s.UpgradeAt > 0)
+	count(&c.SeedsWithFixedMembers, s.Members == nil)
+	count(&c.SeedsWithMachines, s.Machines)
+	count(&c.SeedsWithPacks, s.Packs != nil)
+	count(&c.SeedsWithMachinesAndPacks, s.Machines && s.Packs != nil)
+	count(&c.SeedsWithUpgrade, s.UpgradeAt > 0)
 }
 
 // variantCounts returns, by name, how many worlds of each variant were run.
 func (s *Sums) variantCounts() map[string]int64 {
 	return map[string]int64{
-		"seeds born at the newest version": s.Seeds - s.Upgrades,
-		"seeds with an upgrade":            s.Upgrades,
-		"seeds with fixed members":         s.Fixed,
-		"seeds with machines":              s.Machines,
-		"seeds with packs":                 s.Packs,
-		"seeds with machines and packs":    s.MachinesWithPacks,
+		"seeds born at the newest version": s.Seeds - s.SeedsWithUpgrade,
+		"seeds with an upgrade":            s.SeedsWithUpgrade,
+		"seeds with fixed members":         s.SeedsWithFixedMembers,
+		"seeds with machines":              s.SeedsWithMachines,
+		"seeds with packs":                 s.SeedsWithPacks,
+		"seeds with machines and packs":    s.SeedsWithMachinesAndPacks,
 	}
 }

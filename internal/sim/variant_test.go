@@ -32,7 +32,8 @@ func TestDrawHasTheExpectedMixOfVariants(t *testing.T) {
 		if maps.DeleteFunc(got, func(name string, _ int64) bool { return want[name] == 0 }); !maps.Equal(got, want) {
 			t.Errorf("from seed %d on the mix is %v, want %v", first, got, want)
 		}
-		if upgrades.Machines != seeds/20 || upgrades.Packs != seeds/20 || upgrades.Fixed != seeds/60 {
+		if upgrades.SeedsWithMachines != seeds/20 || upgrades.SeedsWithPacks != seeds/20 ||
+			upgrades.SeedsWithFixedMembers != seeds/60 {
 			t.Errorf("from seed %d on the upgrades have another mix: %+v", first, upgrades)
 		}
 	}

@@ -17,10 +17,10 @@ import (
 // the nodes that it needs to serve) is repaired and must make progress. Then all hosts are repaired.
 type World struct {
 	scenario   *Scenario
-	config     paxos.Seeds
+	config     paxos.Seeds // the initial acceptors and learners
 	rng        *rand.Rand
 	events     eventQueue
-	now        int64
+	now        int64 // simulated time, in microseconds
 	until      int64
 	coreHealed bool // the first phase is over
 	healedAt   int64
@@ -48,8 +48,8 @@ type World struct {
 	users         []*user
 	calls         map[string]*call   // by their idempotency keys
 	bundles       map[string][]*call // by their bodies
-	history       []*call
-	applied       recorder // the chosen commands of a Program
+	history       []*call            // the calls that are checked for linearizability
+	applied       recorder           // the chosen commands of a Program
 	rules         rsm.Rules
 	leases        leaseModel
 	acked         []ackedWrite
@@ -66,8 +66,8 @@ type World struct {
 	// ignoreObjection, unless nil, selects the objections that a test provokes.
 	ignoreObjection func(audit.Objection) bool
 	trace           io.Writer
-	image           *diskImage
-	jumps           int64 // total ticks by which clocks were set ahead
+	image           *diskImage // an old copy of a disk, which is put back at the end
+	jumps           int64      // total ticks by which clocks were set ahead
 }
 
 // link is the state of the path from one host to another, in addition to the scenario's Network.
@@ -244,10 +244,10 @@ func (w *World) runDiscovery() {
 	if !w.formed && w.allMembers() && !w.recovering() {
 		w.formed = true
 		if w.backup != nil {
-			w.counts.Restored++
+			w.counts.ClustersRestored++
 		}
 		if m := w.scenario.Members; m != nil && m.Recovered {
-			w.counts.Recovered++
+			w.counts.ClustersRecovered++
 		}
 	}
 	switch first := w.hosts[0]; {

@@ -17,7 +17,9 @@
 //
 // # The stream of commands
 //
-// POST /send with "Upgrade: x-paxos-commands/1" opens it. The program sends kind 1, and the service the others:
+// POST /send with "Upgrade: x-paxos-commands/1" opens it. The program sends kind 1, and the service the others.
+// Each line below gives a kind, its name, and its fields in order, separated by "|". A field is a number unless stated
+// otherwise. A type follows a comma: "key, bytes" is one field.
 //
 //	1 write   = id | timeout in µs | idempotency key, bytes, empty for none | rest: the command
 //	2 applied = id | slot | position | session, 8 bytes big-endian | sequence | rest: the result
@@ -25,17 +27,22 @@
 //	4 leaving = rest: a reason
 //	5 fault   = rest: why the service ends the stream
 //
+// "Applied" says where in the log the command took effect: in which slot, and at which position in that slot. Session
+// and sequence are the client service's id for the command. "Leaving" means that the service is about to stop.
+//
 // These rules apply:
 //   - The program chooses ids, unique among its commands in flight. Answers come in any order.
 //   - A timeout is 1 ms to 60 s, or 0 for the service's own.
-//   - At most Paxos-Window commands and about 32 MiB are in flight. Beyond that the service stops reading.
+//   - At most about 32 MiB are in flight, and as many commands as the response header Paxos-Window says. Beyond that
+//     the service stops reading.
 //   - After "leaving", open a stream elsewhere, and close this one when all its commands are answered.
 //   - An unanswered command has an unknown outcome if any part of its frame was sent. Resend it under its idempotency
 //     key. The problem "stopping" means that the command was not admitted.
 //   - Unconditional puts may share a command of the log.
 //
-// A command is either 01 01 followed by a value for the log, or 01 06 followed by a transaction. To compact, to use
-// leases and locks, or to cancel a command, send an ordinary HTTP request.
+// A command begins with two bytes, here in hexadecimal. After 01 01 comes a value that is only appended to the log, and
+// sets no key. After 01 06 comes a transaction. To compact, to use leases and locks, or to cancel a command, send an
+// ordinary HTTP request. A fence requires that a lock is still held with the given token.
 //
 //	transaction = list of fences | list of conditions | list of operations (then) | list of operations (else)
 //	list        = count | that many elements
@@ -65,8 +72,10 @@
 //	7 answer  = id | status | header lines, bytes, each with its line end | rest: the body
 //	8 read as = the user's token, bytes | the fields of a read
 //
-// The mode is 0 for linearizable, 1 for session or 2 for stale, plus 128 for JSON or 64 for a query's answer. Status 0
-// tells the client service to repeat the read as an ordinary HTTP request: either the value exceeds 128 KiB, or this
-// learner has not applied the session's last slot. At most Paxos-Window reads (4096) are in flight. A stopping learner
-// ends the stream at once.
+// The mode is the read's consistency: 0 for linearizable, 1 for session or 2 for stale. The answer's body is the bare
+// value. Add 128 to the mode to get JSON instead, or 64 to get the binary form of internal/store/query.
+//
+// The status is that of HTTP. Status 0 tells the client service to repeat the read as an ordinary HTTP request: either
+// the value exceeds 128 KiB, or this learner has not applied the session's last slot. At most Paxos-Window reads (4096)
+// are in flight. A stopping learner ends the stream at once.
 package wire

@@ -137,8 +137,8 @@ func (u shellUser) rebindVolume() {
 	u.mustShell("kubectl patch pv " + volume + ` -p '{"spec":{"persistentVolumeReclaimPolicy":"Delete"}}'`)
 }
 
-// loseDisk follows the manual's section on a lost disk. Afterwards the acceptor must vote with the disk that it had
-// before.
+// loseDisk runs the commands of the manual's section "A disk is lost, and found again". They give an acceptor an empty
+// directory, and then its old volume again. Afterwards the acceptor must have the same disk id as before.
 func (u shellUser) loseDisk() {
 	before := u.mustShell(printDiskIDCommand, "store").stdout
 	page, err := os.ReadFile(filepath.Join(u.clone, kubernetesPage))

@@ -15,7 +15,8 @@ import (
 
 // A rendering is the set of Kubernetes objects that kustomize produces for an overlay, or for base with components.
 
-// podTemplates returns the pod templates of all objects, including those that are not nodes.
+// podTemplates returns the pod templates of all workloads in r, by kind and name. That includes workloads which run no
+// node of the Paxos cluster, such as jobs.
 func podTemplates(r *rendering) map[string]*corev1.PodTemplateSpec {
 	all := map[string]*corev1.PodTemplateSpec{}
 	for _, o := range r.objects {

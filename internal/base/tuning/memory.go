@@ -109,7 +109,8 @@ func Limits() budget.Limits {
 // StateRoom returns the size of the largest state that fits in a process with the given memory. Both are in bytes.
 func StateRoom(memory int64) int64 { return budget.SharesOf(memory).State }
 
-// limitPercent is the percentage of Memory near which the collector runs more often, whatever the GC percentage is.
+// limitPercent is the default of GOMEMLIMIT, as a percentage of the process's memory. Near that limit, the garbage
+// collector runs more often than GOGC alone would make it.
 const limitPercent = 90
 
 // heapLimit returns the default of GOMEMLIMIT. A small process keeps up to 48 MiB in reserve, because its code and its

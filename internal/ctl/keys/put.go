@@ -65,6 +65,7 @@ On success it is on the disks of a quorum of acceptors. Exit code 4: a condition
 			if err != nil {
 				return env.WriteError(err)
 			}
+			// If printing fails, the error must still say "KEY is set, at revision N".
 			recordWrite(env, "is set", w)
 			return printWriteResult(env, w)
 		})

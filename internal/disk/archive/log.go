@@ -79,6 +79,8 @@ func (l *Log) TimeOf(slot paxos.Slot) (_ time.Time, ok bool) {
 	if s := l.current; s != nil && s.First <= slot && slot <= s.Last {
 		return s.Times[slot-s.First], true
 	}
+	// A file's EffectiveTime is the time of its last slot, corrected if the writer's clock was wrong. First is 0 if
+	// there is no previous segment.
 	return l.previous.EffectiveTime(), l.previous.First > 0 && slot == l.previous.Last
 }
 
@@ -129,7 +131,8 @@ func (l *Log) Source(name string, last paxos.Slot) (*salvage.Source, error) {
 	return s, err
 }
 
-// offer fills holes, which are lost values, from the entries. It uses a separate Log, so that l can still be replayed.
+// offer searches the span's entries for the values that are missing from a damaged base, and passes them to holes,
+// which tracks those values. It reads with a separate Log, so that l can still be replayed.
 func (l *Log) offer(ctx context.Context, holes *salvage.Holes) error {
 	log := l.reader.Log(ctx, l.span)
 	defer log.Close()

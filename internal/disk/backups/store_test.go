@@ -111,6 +111,8 @@ func testStoreDetectsDamage(t *testing.T, place testPlace) {
 	}
 }
 
+// Store verifies a backup by reading it back. If that read fails, the file stays and is listed with a Damage, and
+// Newest returns the previous backup.
 func testUnreadFileIsUnverified(t *testing.T, place testPlace) {
 	good := storeBackup(t, place, testCluster, noon, backupOf(t, testCluster, 7, 100))
 	broken := tamperingPlace{place.Place, func(f *backups.File) { f.Reader = iotest.ErrReader(io.ErrUnexpectedEOF) }}

@@ -70,7 +70,8 @@ func TestTransferWithDamagedPartIsDiscarded(t *testing.T) {
 			t.Fatalf("byte %d of %d flipped: refusal %q, files %q; want a refusal and no files",
 				at, size, w.Damaged, disk.Files())
 		}
-		// The next attempt must succeed.
+		// The next attempt must succeed. It asks for any snapshot (slot 0) from offset 0, and 99 parts are more than
+		// enough.
 		if w, _ := fetch(t, from, to, 0, 0, 99); !equalState(w.State, stateAt(20, transferSize)) {
 			t.Fatalf("the transfer after damage at byte %d failed: %q", at, w.Damaged)
 		}

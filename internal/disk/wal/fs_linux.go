@@ -82,8 +82,8 @@ func (f osFile) WriteBack(offset, size int64) error {
 	return f.adviceError("sync_file_range", errno)
 }
 
-// adviceError returns the error of a call that is only advice. If it is unsupported or forbidden, the file is
-// unaffected.
+// adviceError converts the errno of a system call that only gives the kernel a hint. It returns nil if the call was
+// interrupted, unsupported or forbidden, because the file's content is then unaffected.
 func (f osFile) adviceError(call string, errno syscall.Errno) error {
 	switch errno {
 	case 0, syscall.EINTR, syscall.EINVAL, syscall.ENOSYS, syscall.ESPIPE, syscall.EPERM, syscall.EACCES,

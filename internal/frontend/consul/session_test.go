@@ -64,6 +64,8 @@ func TestLockDelayAcceptsConsulsFormats(t *testing.T) {
 	}
 }
 
+// A session's ID contains the id of its lease. The test grants such a lease directly, as another API would, and creates
+// no session. The ID must then be useless for renewing, locking with or revoking that lease.
 func TestSessionIDCannotAccessAForeignLease(t *testing.T) {
 	n := newNode(t)
 	id := newSessionID()
@@ -121,6 +123,8 @@ func TestSessionsAreListedByNode(t *testing.T) {
 	}
 }
 
+// After a session expires, nobody may take its locks for the lock delay. A recursive delete of the prefix t/ must not
+// end that delay. So afterwards, another session can lock only the keys whose holder was still alive.
 func TestLockDelayOutlastsTheDeletionOfItsTree(t *testing.T) {
 	n := newNode(t)
 	long := api.SessionEntry{LockDelay: time.Minute}

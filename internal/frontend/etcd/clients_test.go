@@ -182,6 +182,7 @@ func TestStoppedMemberIsListedUntilRemoved(t *testing.T) {
 	m := newMember(t)
 	before := m.CurrentStatus.Load()
 	now := *before
+	// Add a member that is not running (Away) before the real one. Its URL is a placeholder.
 	now.Members = slices.Concat([]edge.Member{{ID: "client0", URL: "http://127.0.0.1:1", Away: true}}, now.Members)
 	m.CurrentStatus.Store(&now)
 	m.RemoveMember = func(paxos.NodeID) { m.CurrentStatus.Store(before) }

@@ -9,7 +9,8 @@ import (
 	"paxos/test/support/testutil"
 )
 
-// docs/reference/api.md sends a value under the key order/42, and shows its outcome. A real node must answer the same.
+// An example in docs/reference/api.md sends a value with the idempotency key order/42, and then shows the answer of GET
+// /outcome for that key. The test repeats both requests against a real node, which must give the same answer.
 func TestDocumentedOutcomeMatchesARealOne(t *testing.T) {
 	t.Parallel()
 	page, err := os.ReadFile("../../../docs/reference/api.md")

@@ -113,8 +113,9 @@ func TestAnExportCanBePostedBack(t *testing.T) {
 	}
 }
 
-// The lines set keys only with ?import. Without it they are appended to the store's log of values, which has the answer
-// "sent", and the answer explains how to set keys.
+// Lines of the form {"key":…,"value":…} set keys only if they are posted with ?import. Each is then answered with
+// "written". Without ?import, a line's value is appended to the store's log of values, and no key changes. The answer
+// is then "sent", and the first one has a hint that mentions ?import.
 func TestLinesOfKeysAndValuesAreImported(t *testing.T) {
 	t.Parallel()
 	w := newTestCluster(t)
@@ -180,7 +181,8 @@ func TestImportNamesTheRefusedLines(t *testing.T) {
 	}
 }
 
-// The last answer names the error.
+// Each case maps a malformed body to the kinds of the answers, in order, and a part of the error's text. The commands
+// before the error are written. In a body of lines, an error ends only its own line.
 func TestMalformedBodyEndsAtItsFirstError(t *testing.T) {
 	t.Parallel()
 	w := newTestCluster(t)

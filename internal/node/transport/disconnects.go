@@ -20,9 +20,11 @@ const (
 // disconnects detects whether a proposer whose stream has ended is down. Only a refused connection counts as evidence:
 // a host that is cut off, down or overloaded does not answer at all, and its proposer may still lead.
 //
+// The result speeds up elections. Before a proposer campaigns, it waits a random time. If a quorum of acceptors has
+// found the leader's port closed, it waits only about a quarter as long.
+//
 // A firewall can make a live leader's port look closed. High load cannot: when the listen backlog is full, Linux drops
-// new connections instead of refusing them, unless tcp_abort_on_overflow is set. If a quorum reports the closed port,
-// the proposers' random wait shrinks to a quarter.
+// new connections instead of refusing them, unless tcp_abort_on_overflow is set.
 type disconnects struct {
 	mu    sync.Mutex
 	ended map[paxos.NodeID]int // per proposer, the streams that have ended since probing began

@@ -30,9 +30,11 @@ const maxAttempts = 5
 
 // election is the script of electionScene. The leader dies in the middle of a write, which its successor finishes.
 func election(p *playback) {
+	// The scene kills the leader, so the leader must not share a process with the client service that the scene uses.
 	p.moveLeaderOffOwnMachine()
 	for _, id := range p.acceptors {
 		state, _ := p.state(id)
+		// Led is the ballot of the last leader that the acceptor has heard from. p.check fails the scene if it differs.
 		p.check(state.Led == p.ballot, "%s does not hear the leader", id)
 	}
 	p.narrate(text("%s leads with ballot %s. It sends heartbeats to the acceptors, and while they hear them, no other "+

@@ -37,7 +37,9 @@ func (r *Registry) runReaper(ctx context.Context) {
 			}
 			jobs.Go(func() {
 				r.reap(ctx, d, sem)
-				sleep.For(ctx, emptyPause) // lets the copy catch up; if d still looks failed, it is retried
+				// Wait for the copy to catch up, as long as between two reads of an empty catalog. If d then still
+				// looks failed, it is retried.
+				sleep.For(ctx, emptyPause)
 				busy.Delete(d.Lease)
 				r.mirror.wakeReaper()
 			})
@@ -58,6 +60,7 @@ func (r *Registry) reap(ctx context.Context, d Dependent, sem *semaphore.Weighte
 		})
 		ended = err == nil && failed && r.revoke(ctx, d.Lease) == nil
 	})
+	// A dependent may have a second lease, which must end d.Delay after the first. Consul's lock delay uses it.
 	if ended && d.DelayLease != 0 && sleep.For(ctx, d.Delay) {
 		withSemaphore(ctx, sem, func() { _ = r.revoke(ctx, d.DelayLease) }) // on failure, the next job retries
 	}

@@ -112,7 +112,8 @@ func parse(args []string, stdout, stderr io.Writer) (o *options, code int, ok bo
 	flags := flag.NewFlagSet("bench", flag.ContinueOnError)
 	flags.SetOutput(stderr)
 	flags.StringVar(&o.rowNames, "rows", "demanded",
-		"the rows to measure, separated by commas: names, patterns such as put-*, demanded (two hours), or all")
+		"the rows to measure, separated by commas: names, patterns such as put-*, all, or demanded "+
+			"(the rows with a required ratio to a peer, which take two hours)")
 	flags.BoolVar(&o.list, "list", false, "list the rows that -rows means, and end")
 	flags.IntVar(&o.pairs, "pairs", 3, "how often each row with a peer is measured; the others are measured once")
 	flags.StringVar(&o.only, "only", "", "only these systems, separated by commas, and their variants: paxos, "+
@@ -125,8 +126,8 @@ func parse(args []string, stdout, stderr io.Writer) (o *options, code int, ok bo
 	flags.IntVar(&o.sizeDivisor, "shrink", 1,
 		"divide the keys, watchers and leases of large stores by this, for a trial")
 	flags.BoolVar(&o.preemptServers, "interrupting", false,
-		"let the users of the bench interrupt the servers, whose processors they share, for each answer; "+
-			"else they work in batches (SCHED_BATCH)")
+		"let a load generator that gets an answer preempt the servers, whose processors it shares; "+
+			"by default it waits for a free processor (SCHED_BATCH)")
 	flags.IntVar(&o.sample, "sample", 4096, "how many keys are read back after each cell, all if there are not more; 1000 at least")
 	flags.StringVar(&o.json, "json", "", "a file for all results, e.g. docs/figures/bench/bench.json; rows that it has already are replaced")
 	flags.StringVar(&o.page, "table", "",
@@ -150,17 +151,17 @@ func parse(args []string, stdout, stderr io.Writer) (o *options, code int, ok bo
 func (o *options) check(rest []string) error {
 	switch {
 	case len(rest) > 0:
-		return fmt.Errorf("%q is no flag; a switch such as -list takes no value, or -list=false", rest[0])
+		return fmt.Errorf("unexpected argument %q; write a boolean flag as -list or -list=false", rest[0])
 	case o.pairs < 1, o.intervals < 1, o.keys < 1:
-		return errors.New("-pairs, -intervals and -keys are 1 at least")
+		return errors.New("-pairs, -intervals and -keys must be at least 1")
 	case o.interval < 10*time.Millisecond, o.warmup < 0:
-		return errors.New("-interval is 10ms at least, -warmup 0 at least")
+		return errors.New("-interval must be at least 10ms, and -warmup must not be negative")
 	case o.sizeDivisor < 1, o.sizeDivisor > 200:
 		return errors.New("-shrink must be between 1 and 200")
 	case o.sizeDivisor > 1 && o.json != "":
 		return errors.New("-json keeps only results of the full size: leave out -shrink")
 	case o.sample < 1000:
-		return errors.New("-sample is 1000 at least: fewer keys say little about what was lost")
+		return errors.New("-sample must be at least 1000: fewer keys say little about what was lost")
 	case o.page != "" && o.json == "":
 		return errors.New("-table needs -json, the file with the results")
 	case o.chart != "" && o.json == "":

@@ -28,16 +28,17 @@ import (
 
 const usage = `usage: sim [flags]
 
-Simulates clusters: one seed, one world, with faults of all kinds. Judged are
-the protocol's invariants, what users were told, and that a healed core makes
+Simulates clusters with faults of all kinds. Each seed gives one world: a
+cluster, its load and its faults. The simulator checks the protocol's
+invariants, the answers to users, and that a repaired quorum makes
 progress. The same seed always gives the same world. The lines that begin with
 "seeds" show the mix: half of the worlds have machines, half have packs (values
-on disk), and a tenth play the upgrade from the previous version.
+on disk), and a tenth are upgraded from the previous version.
 
   go run ./test/cmd/sim -seeds 5000           seeds 1 to 5000
   go run ./test/cmd/sim -machines -seeds 500  only worlds of three or five machines
   go run ./test/cmd/sim -packs -seeds 500     only worlds whose values move to disk
-  go run ./test/cmd/sim -seed 17 -v           seed 17, with its conversation
+  go run ./test/cmd/sim -seed 17 -v           seed 17, with all its messages
   go run ./test/cmd/sim -seed 17 -shrink      the smallest scenario that fails as seed 17 does, as JSON
   go run ./test/cmd/sim -scenario FILE -v     a scenario that was kept
   go run ./test/cmd/sim -members -for 50m -sums docs/figures/simulation.json
@@ -81,13 +82,13 @@ func run(args []string, stdout, stderr io.Writer) int {
 	flags.Int64Var(&o.seeds, "seeds", 0, "how many seeds; 0: one, or as many as fit into -for")
 	flags.DurationVar(&o.length, "for", 0, "how long, by this host's clock; at most 1h")
 	flags.DurationVar(&o.within, "within", 0,
-		"exit with 1 if the run took longer than this, by this host's clock; 0: it may")
-	flags.IntVar(&o.workers, "workers", runtime.NumCPU(), "worlds at once")
+		"exit with 1 if the run took longer than this, by this host's clock; 0: no limit")
+	flags.IntVar(&o.workers, "workers", runtime.NumCPU(), "how many seeds run at once")
 	flags.BoolVar(&o.failFast, "fail-fast", false, "end at the first seed that fails")
 	flags.BoolVar(&o.members, "members", false, "the members change in every world, and none has machines")
 	flags.BoolVar(&o.machines, "machines", false, "every world has three or five machines, not every second one")
 	flags.BoolVar(&o.packs, "packs", false, "the values move to tiny packs at a random slot, in every world")
-	flags.BoolVar(&o.verbose, "v", false, "print the conversation of one seed or scenario")
+	flags.BoolVar(&o.verbose, "v", false, "print all messages of one seed or scenario")
 	flags.BoolVar(&o.shrink, "shrink", false, "look for the smallest scenario that fails as this seed or scenario does, and print it")
 	flags.StringVar(&o.scenario, "scenario", "", "run the scenario in this file (JSON, as -shrink prints it)")
 	flags.StringVar(&o.sums, "sums", "", "add the counts to this file of sums")
@@ -179,7 +180,7 @@ func (o *options) runOne(stdout, stderr io.Writer) int {
 	r := sim.Run(&scenario, trace)
 	sums := sim.Sums{Counts: r.Counts, Seeds: 1}
 	if len(r.Objections) > 0 {
-		sums.Failures = []sim.Failure{{Seed: scenario.Seed, At: r.At, Objection: r.Objections[0]}}
+		sums.Failures = []sim.Failure{{Seed: scenario.Seed, Events: r.FailedAtEvent, Objection: r.Objections[0]}}
 	}
 	return o.report(sums, stdout, stderr)
 }
@@ -196,7 +197,8 @@ func (o *options) printShrunk(scenario sim.Scenario, stdout, stderr io.Writer) i
 		return 1
 	}
 	fmt.Fprintf(stdout, "%s\n", text)
-	fmt.Fprintf(stderr, "%d faults are left, and after %d events: %v\n", len(shrunk.Faults), r.At, r.Objections[0])
+	fmt.Fprintf(stderr, "%d faults are left, and after %d events: %v\n",
+		len(shrunk.Faults), r.FailedAtEvent, r.Objections[0])
 	return 1
 }
 
@@ -226,7 +228,7 @@ func (o *options) runSeeds(ctx context.Context, stdout, stderr io.Writer) int {
 		fmt.Fprintf(stderr, "%6.0f s: %d seeds, %.1f million events, %d faults, %d slots, %d failures\n",
 			s.Elapsed.Seconds(), s.Seeds, float64(s.Events)/1e6, s.AllFaults(), s.Slots, len(s.Failures))
 		for _, f := range s.Failures[reported:] {
-			fmt.Fprintf(stderr, "seed %d, after %d events: %v\n", f.Seed, f.At, f.Objection)
+			fmt.Fprintf(stderr, "seed %d, after %d events: %v\n", f.Seed, f.Events, f.Objection)
 		}
 		reported = len(s.Failures)
 	}
@@ -285,7 +287,8 @@ func (o *options) report(s sim.Sums, stdout, stderr io.Writer) int {
 	if o.output == "json" {
 		out := json.NewEncoder(stdout)
 		for _, f := range s.Failures {
-			_ = out.Encode(map[string]any{"seed": f.Seed, "checker": f.Objection.Checker, "text": f.Objection.Text, "events": f.At})
+			_ = out.Encode(map[string]any{"seed": f.Seed, "checker": f.Objection.Checker,
+				"text": f.Objection.Text, "events": f.Events})
 		}
 		_ = out.Encode(map[string]any{"sums": s.Named(), "seconds": s.Elapsed.Seconds()})
 	} else {
@@ -305,7 +308,7 @@ func (o *options) report(s sim.Sums, stdout, stderr io.Writer) int {
 		}
 		if i < 10 {
 			fmt.Fprintf(stderr, "seed %d, after %d events: %v\n  go run ./test/cmd/sim %s -v\n",
-				f.Seed, f.At, f.Objection, replayFlags)
+				f.Seed, f.Events, f.Objection, replayFlags)
 		}
 		code = 1
 	}

@@ -87,7 +87,8 @@ func holdWorldUntilKilled(prefix string) error {
 	if err != nil {
 		return err
 	}
-	// Command is not used, because its process would die with this one.
+	// The process must outlive this one. So it is not started with World.Command, whose processes die with their
+	// parent.
 	orphan := exec.Command("ip", "netns", "exec", prefix+".two", "sleep", "600")
 	if err := orphan.Start(); err != nil {
 		return err
