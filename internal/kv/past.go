@@ -164,3 +164,32 @@ func (s *store) eachAt(span Span, revision Revision, visits *int, f func(*change
 // maxSteps is how many changes of a key eachAt follows before it searches the marks. The steps count towards MaxWork,
 // so this number decides which commands fail, and must be the same at all learners.
 const maxSteps = 8
+
+// changesPerKey is how many changes countAt examines in the time in which eachAt visits one key.
+const changesPerKey = 16
+
+// hasFewChangesSince reports whether countAt is cheaper than a visit of all keys of a span.
+func (s *store) hasFewChangesSince(revision Revision, span Span) bool {
+	return int(s.changes.end-s.changes.from(revision+1)) <= changesPerKey*s.count(span)
+}
+
+// countAt returns the number of keys that a span had at a revision; 0 is the latest. It undoes the later creations and
+// deletions, so its time grows with the later changes, and not with the keys.
+func (s *store) countAt(span Span, revision Revision) int {
+	n := s.count(span)
+	if revision == 0 {
+		return n
+	}
+	for place := s.changes.from(revision + 1); place != s.changes.end; place++ {
+		step := s.changes.at(place)
+		existed, exists := step.old != nil, !step.deleted()
+		switch {
+		case existed == exists || !span.has(step.key()):
+		case exists:
+			n--
+		default:
+			n++
+		}
+	}
+	return n
+}

@@ -75,14 +75,14 @@ func (s *store) read(r Range, remaining *budget) (RangeResult, *Failure) {
 		}
 	case r.NoCount:
 		s.walk(&r, remaining, collect)
-	case r.Revision != 0: // an old revision can only be counted by visiting all its keys
+	case r.Revision != 0 && !(remaining.isQuery && s.hasFewChangesSince(r.Revision, r.Span)):
 		s.walk(&r, remaining, func(c *change) bool {
 			res.Count++
 			return collect(c) || fail == nil
 		})
 	default:
 		for _, piece := range r.Span.pieces(remaining.flat, &spanPieces{}) {
-			res.Count += s.count(piece)
+			res.Count += s.countAt(piece, r.Revision)
 		}
 		s.walk(&r, remaining, collect)
 	}

@@ -21,6 +21,7 @@ type budget struct {
 	loads          int // bytes of values on disk that it may still use
 	maxResultBytes int
 	flat           bool // the command is a Flat (from etcd's or Consul's API), whose spans skip hidden keys
+	isQuery        bool // it is not in the log, so learners need not agree on the keys that it visits
 
 	deferred *Loads // collects the disk reads of a View; nil for a command
 }
@@ -28,7 +29,7 @@ type budget struct {
 const unlimited = math.MaxInt
 
 func newBudget(bytes, visits int, flat bool) budget {
-	return budget{resultBytes: bytes, visits: visits, loads: maxLoads, maxResultBytes: bytes, flat: flat}
+	return budget{resultBytes: bytes, visits: visits, loads: maxLoads, maxResultBytes: bytes, flat: flat, isQuery: visits == unlimited}
 }
 
 // If values are on disk, a command may load at most maxLoads bytes of them, to compare, sort, append to or keep them. A
