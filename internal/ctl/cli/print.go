@@ -1,7 +1,9 @@
 package cli
 
 import (
+	"bufio"
 	"bytes"
+	"cmp"
 	"encoding/json"
 	"fmt"
 	"io"
@@ -38,7 +40,8 @@ func (pr *Printer) Print(v any, table func(row func(cells ...any))) error {
 	if pr.Format == "json" {
 		return pr.PrintJSON(v, "  ")
 	}
-	w := tabwriter.NewWriter(pr.Out, 0, 0, 2, ' ', 0)
+	out := bufio.NewWriter(pr.Out) // tabwriter writes each cell and each gap by itself
+	w := tabwriter.NewWriter(out, 0, 0, 2, ' ', 0)
 	table(func(cells ...any) {
 		texts := make([]string, len(cells))
 		for i, c := range cells {
@@ -46,13 +49,13 @@ func (pr *Printer) Print(v any, table func(row func(cells ...any))) error {
 		}
 		fmt.Fprintln(w, strings.TrimRight(strings.Join(texts, "\t"), "\t"))
 	})
-	return w.Flush()
+	return cmp.Or(w.Flush(), out.Flush())
 }
 
-func (pr *Printer) PrintJSON(v any, indent string) error { return writeJSON(pr.Out, v, indent) }
+func (pr *Printer) PrintJSON(v any, indent string) error { return WriteJSON(pr.Out, v, indent) }
 
-// writeJSON writes v with keys as REST shows them, and without HTML escapes.
-func writeJSON(to io.Writer, v any, indent string) error {
+// WriteJSON writes v with keys as REST shows them, and without HTML escapes.
+func WriteJSON(to io.Writer, v any, indent string) error {
 	var b bytes.Buffer
 	enc := json.NewEncoder(&b)
 	enc.SetEscapeHTML(false)

@@ -58,7 +58,7 @@ func (env *Env) Report(cmd *cobra.Command, args []string, err error) {
 		}
 	}
 	p.Detail, p.Hint = sentence, hint
-	_ = writeJSON(env.Err, map[string]Problem{"error": p}, "")
+	_ = WriteJSON(env.Err, map[string]Problem{"error": p}, "")
 }
 
 // wantsJSON reports whether JSON was requested, even if the command line could not be parsed.

@@ -53,8 +53,13 @@ func noteBase64(text string, likely *bool, texts *int) bool {
 		*texts++
 	}
 	const maxSample = 256
-	*likely = *likely || strings.HasSuffix(text, "=") || base64Like.MatchString(text[:min(len(text), maxSample)])
+	*likely = *likely || strings.HasSuffix(text, "=") || looksLikeBase64(text[:min(len(text), maxSample)])
 	return true
+}
+
+// looksLikeBase64 skips the slow regular expression for a text without capitals, such as a hash.
+func looksLikeBase64(text string) bool {
+	return strings.ContainsFunc(text, unicode.IsUpper) && base64Like.MatchString(text)
 }
 
 func isText(s string) bool {

@@ -1,6 +1,7 @@
 package keys
 
 import (
+	"bufio"
 	"context"
 	"errors"
 	"fmt"
@@ -176,21 +177,25 @@ func (g *getCmd) printRange(ctx context.Context, p *cli.Cluster, span client.Key
 }
 
 func (g *getCmd) printLines(keys []client.KV) error {
+	out, isTerminal := bufio.NewWriter(g.Out), cli.IsTerminal(g.Out)
 	for _, k := range keys {
 		var err error
 		switch {
 		case g.Format == "ndjson":
-			err = g.PrintJSON(k, "")
-		case g.Format == "value" && g.keysOnly && cli.IsTerminal(g.Out):
-			_, err = fmt.Fprintln(g.Out, human.Cell(k.Key))
-		case g.Format == "value" && g.keysOnly:
-			_, err = fmt.Fprintln(g.Out, k.Key)
-		case g.Format == "value":
-			_, err = fmt.Fprintln(g.Out, g.Escape(k.Text()))
+			err = cli.WriteJSON(out, k, "")
+		case g.Format != "value":
+		case g.keysOnly && isTerminal:
+			_, err = fmt.Fprintln(out, human.Cell(k.Key))
+		case g.keysOnly:
+			_, err = fmt.Fprintln(out, k.Key)
+		case isTerminal:
+			_, err = fmt.Fprintln(out, g.Escape(k.Text()))
+		default:
+			_, err = fmt.Fprintln(out, k.Text())
 		}
 		if err != nil {
 			return err
 		}
 	}
-	return nil
+	return out.Flush()
 }
