@@ -15,6 +15,7 @@ import (
 var blocks = map[string]func([]Comparison) string{
 	"rows":    func(list []Comparison) string { return rowTable(list, false) },
 	"tails":   func(list []Comparison) string { return rowTable(list, true) },
+	"sweep":   sweepTable,
 	"sources": hostList,
 }
 

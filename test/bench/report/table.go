@@ -56,7 +56,7 @@ func rowTable(list []Comparison, tails bool) string {
 	b.WriteString("| load | unit | ours | peer | ratio | lowest–highest |\n")
 	b.WriteString("| --- | --- | ---: | ---: | ---: | ---: |\n")
 	for _, c := range rowsWithBound(list) {
-		if c.Figure.IsTail() != tails {
+		if c.Figure.IsTail() != tails || c.Ours.Op == Sweep {
 			continue
 		}
 		ours, peer, _ := c.Medians()

@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"os"
+	"slices"
 	"strings"
 	"time"
 
@@ -82,7 +83,7 @@ func (b *bench) measure(ctx context.Context, c report.Cell) (report.Result, erro
 	if len(r.Extra) > 0 {
 		b.logf("%s: %v", c, r.Extra)
 	}
-	if op := load.Op(c.Op); op == largeStoreOp || op == catchUp || op == archivedBase {
+	if slices.Contains([]load.Op{largeStoreOp, listAndRenew, watchedReplace, sweepOp, catchUp, archivedBase}, load.Op(c.Op)) {
 		return r, nil
 	}
 	if r.Idle > 0 {

@@ -15,6 +15,7 @@ import (
 	"paxos/test/bench/peers"
 	"paxos/test/bench/peers/etcd"
 	"paxos/test/bench/report"
+	"paxos/test/bench/sweep"
 	"paxos/test/bench/system"
 )
 
@@ -83,15 +84,20 @@ func (k *systemFactory) newSystem(ctx context.Context, name string) (system.Syst
 // systemForCell creates the system that a measurement (cell) names, on simulated machines if its name asks for them.
 func (k *systemFactory) systemForCell(ctx context.Context, c report.Cell) (system.System, error) {
 	name, onMachines := strings.CutSuffix(c.System, report.OnMachines)
+	name, isSecure := strings.CutSuffix(name, etcd.Secure)
+	if name == "consul" {
+		return etcd.ConsulMachines()
+	}
 	sys, err := k.newSystem(ctx, name)
 	if err != nil || !onMachines {
 		return sys, err
 	}
-	delay := time.Duration(c.Delay) * time.Millisecond
+	options := etcd.Options{Delay: time.Duration(c.Delay) * time.Millisecond, IsSecure: isSecure,
+		HasConsul: c.Protocol == sweep.Consul}
 	if o, ours := sys.(*system.Ours); ours {
-		return etcd.OurMachines(o.Program, o.Args, delay), nil
+		return etcd.OurMachines(o.Program, o.Args, options), nil
 	}
-	return etcd.OnMachines(sys, delay)
+	return etcd.OnMachines(sys, options)
 }
 
 // buildPeer builds a peer's server once.

@@ -54,15 +54,7 @@ func (b *bench) measureLarge(ctx context.Context, sys system.System, r *report.R
 	}
 	l := &largeRun{bench: b, sys: sys, workload: etcd.NewLarge(user, r.Keys, r.Size), result: r}
 	l.workload.ShouldRetry, r.Extra = toleratedErrors(r.Cell), map[report.Figure]float64{}
-	for _, s := range []step{
-		{"fill", report.FillCPU, l.fill},
-		{"list", report.ListCPU, l.list},
-		{"watchers", report.WatchCPU, l.watch},
-		{"leases", report.LeaseCPU, l.renewLeases},
-		{"replace", report.ReplaceCPU, l.replace},
-		{"start", "", l.restart},
-		{"check", "", l.check},
-	} {
+	for _, s := range l.steps() {
 		b.setStatus("%s: %s", r.Cell, s.name)
 		if err := l.runStep(ctx, s); err != nil {
 			return fmt.Errorf("%s: %w", s.name, err)
@@ -70,6 +62,24 @@ func (b *bench) measureLarge(ctx context.Context, sys system.System, r *report.R
 	}
 	r.Errors = map[string]int64{"repeated transactions": l.workload.Retries.Load()}
 	return nil
+}
+
+func (l *largeRun) steps() []step {
+	switch load.Op(l.result.Op) {
+	case listAndRenew:
+		return l.listAndRenewSteps()
+	case watchedReplace:
+		return l.watchedReplaceSteps()
+	}
+	return []step{
+		{"fill", report.FillCPU, l.fill},
+		{"list", report.ListCPU, l.list},
+		{"watchers", report.WatchCPU, l.watch},
+		{"leases", report.LeaseCPU, l.renewLeases},
+		{"replace", report.ReplaceCPU, l.replace},
+		{"start", "", l.restart},
+		{"check", "", l.check},
+	}
 }
 
 // step is a part of a largeRun.

@@ -60,8 +60,11 @@ const (
 
 	ourMachines   = "paxos" + report.OnMachines + " grpc"
 	etcdMachines  = "etcd" + report.OnMachines + " grpc"
+	ourClient     = "paxos" + report.OnMachines + " client"
 	ourREST       = "paxos" + report.OnMachines + " http"
 	etcdGateway   = "etcd" + report.OnMachines + " http"
+	ourSecure     = "paxos" + etcd.Secure + report.OnMachines + " client"
+	etcdSecure    = "etcd" + etcd.Secure + report.OnMachines + " grpc"
 	tunedMachines = "etcd-tuned" + report.OnMachines + " grpc"
 )
 
@@ -148,6 +151,14 @@ func overloadRows() []rowSpec {
 // otherRows returns the remaining rows, most of which do not use etcd's client.
 func otherRows() []rowSpec {
 	return []rowSpec{
+		{name: "client-puts", description: "puts of 510 callers, each system through its own Go client", op: load.Put,
+			users: fullLoad, ours: ourClient, peers: etcdMachines, bound: 5, stretch: 8},
+		{name: "client-gets", description: "gets of 510 callers, each system through its own Go client", op: load.Get,
+			users: fullLoad, ours: ourClient, peers: etcdMachines, bound: 4, stretch: 8},
+		{name: "secure-puts", description: "the same puts, with TLS and users on both sides", op: load.Put,
+			users: fullLoad, ours: ourSecure, peers: etcdSecure, bound: 3, stretch: 6},
+		{name: "secure-gets", description: "the same gets, with TLS and users on both sides", op: load.Get,
+			users: fullLoad, ours: ourSecure, peers: etcdSecure, bound: 3, stretch: 6},
 		{name: "rest-puts", description: "puts of 510 callers over REST, against etcd's JSON gateway", op: load.Put,
 			users: fullLoad, ours: ourREST, peers: etcdGateway, bound: 3, stretch: 4},
 		{name: "rest-gets", description: "gets of 510 callers over REST, against etcd's JSON gateway", op: load.Get,
@@ -170,11 +181,11 @@ func otherRows() []rowSpec {
 
 // allRows returns every row, in the order of docs/design/performance.md.
 func allRows() (rows []report.Row) {
-	for _, p := range slices.Concat(smallStoreRows(), steadyRows(), largeStoreRows(), overloadRows()) {
+	for _, p := range slices.Concat(smallStoreRows(), steadyRows(), largeStoreRows(), busyPlans(), overloadRows()) {
 		p.ours, p.peers = ourMachines, cmp.Or(p.peers, etcdMachines)
 		rows = append(rows, p.row())
 	}
-	for _, p := range slices.Concat(otherRows(), archiveRows()) {
+	for _, p := range slices.Concat(otherRows(), archiveRows(), sweepPlans()) {
 		rows = append(rows, p.row())
 	}
 	return rows

@@ -24,8 +24,8 @@ type System interface {
 	// LoseLeader removes the leader without warning. It kills the leader's process, or, if silently is set, pauses it
 	// with all connections open.
 	LoseLeader(ctx context.Context, silently bool) (pid int, err error)
-	// Connect returns a Connector whose users connect over protocol, "http" or "grpc". It returns ErrUnsupported for an
-	// unsupported protocol.
+	// Connect returns a Connector whose users connect over protocol: "http", "grpc", or "client" for our Go client. It
+	// returns ErrUnsupported for an unsupported protocol.
 	Connect(protocol string) (Connector, error)
 }
 

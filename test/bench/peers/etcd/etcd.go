@@ -29,6 +29,8 @@ type cluster struct {
 	tuned bool
 	grpc  []string // host:port of each member, by its number
 	http  []string
+
+	credentials *credentials // nil without TLS
 }
 
 // New returns a cluster that runs program. It is not started yet.
@@ -57,20 +59,27 @@ func (c *cluster) Start(ctx context.Context, dir string) error {
 
 // start starts the members, which talk to each other at peerAddresses.
 func (c *cluster) start(ctx context.Context, dir string, peerAddresses []string) error {
+	var login members.Login
+	if c.Network != nil {
+		login = c.Network.Login
+	}
 	var peers, initial []string
 	for i, address := range peerAddresses {
-		peers = append(peers, "http://"+address)
+		peers = append(peers, login.URL(address))
 		initial = append(initial, c.Member(i)+"="+peers[i])
 	}
 	var args [members.Size][]string
 	for i := range args {
 		args[i] = append([]string{
 			"--name", c.Member(i), "--data-dir", filepath.Join(dir, c.Member(i)),
-			"--listen-client-urls", "http://" + c.grpc[i], "--advertise-client-urls", "http://" + c.grpc[i],
-			"--listen-client-http-urls", "http://" + c.http[i],
+			"--listen-client-urls", login.URL(c.grpc[i]), "--advertise-client-urls", login.URL(c.grpc[i]),
+			"--listen-client-http-urls", login.URL(c.http[i]),
 			"--listen-peer-urls", peers[i], "--initial-advertise-peer-urls", peers[i],
 			"--initial-cluster", strings.Join(initial, ","),
 		}, c.extraFlags()...)
+		if c.credentials != nil {
+			args[i] = append(args[i], c.credentials.etcdFlags(members.Machines[i])...)
+		}
 	}
 	return c.Run(ctx, dir, args, c.writeFirstKey)
 }
@@ -94,7 +103,7 @@ func (c *cluster) extraFlags() []string {
 
 // writeFirstKey writes a key, and then finds the leader.
 func (c *cluster) writeFirstKey(ctx context.Context) error {
-	client, err := dial(c.Network, c.grpc...)
+	client, err := Dial(c.Network, c.grpc...)
 	if err != nil {
 		return err
 	}
@@ -107,7 +116,7 @@ func (c *cluster) writeFirstKey(ctx context.Context) error {
 }
 
 func (c *cluster) findLeader(ctx context.Context) (int, error) {
-	client, err := dial(c.Network, c.grpc...)
+	client, err := Dial(c.Network, c.grpc...)
 	if err != nil {
 		return 0, err
 	}
@@ -125,11 +134,12 @@ func (c *cluster) findLeader(ctx context.Context) (int, error) {
 	return 0, fmt.Errorf("no member of etcd says that it leads: %w", errors.Join(errs...))
 }
 
-// dial returns a client of the endpoints, which are on network, or on loopback if that is nil.
-func dial(network *members.Network, endpoints ...string) (*clientv3.Client, error) {
+// Dial returns a client of the endpoints, which are on network, or on loopback if that is nil.
+func Dial(network *members.Network, endpoints ...string) (*clientv3.Client, error) {
 	config := clientv3.Config{Endpoints: endpoints, DialTimeout: 5 * time.Second, Logger: zap.NewNop()}
 	if network != nil {
 		config.DialOptions = []grpc.DialOption{grpc.WithContextDialer(network.Dial)}
+		config.TLS, config.Username, config.Password = network.Login.TLS, network.Login.User, network.Login.Password
 	}
 	return clientv3.New(config)
 }

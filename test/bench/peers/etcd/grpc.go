@@ -22,7 +22,7 @@ func newGRPCConnector(network *members.Network, count int, addresses []string) (
 	for _, address := range addresses {
 		var shared []*clientv3.Client
 		for range count {
-			client, err := dial(network, address) // connects at the first request
+			client, err := Dial(network, address) // connects at the first request
 			if err != nil {
 				return nil, errors.Join(err, w.Close())
 			}

@@ -140,6 +140,11 @@ func (l *Large) Check(ctx context.Context, user system.User, n int) error {
 
 // List reads the first pages at one revision, as a kube-apiserver does. It returns each page's latency in milliseconds.
 func (l *Large) List(ctx context.Context, pages int) (took []float64, _ error) {
+	return l.list(ctx, pages, func(int) error { return nil })
+}
+
+// list calls afterPage with the number of each page that it has read.
+func (l *Large) list(ctx context.Context, pages int, afterPage func(int) error) (took []float64, _ error) {
 	from, end, revision := podPrefix, clientv3.WithRange(clientv3.GetPrefixRangeEnd(podPrefix)), int64(0)
 	for page := range pages {
 		begun := time.Now()
@@ -155,6 +160,9 @@ func (l *Large) List(ctx context.Context, pages int) (took []float64, _ error) {
 		from = string(got.Kvs[PageKeys-1].Key) + "\x00"
 		if revision == 0 {
 			revision = got.Header.Revision
+		}
+		if err := afterPage(page); err != nil {
+			return nil, err
 		}
 	}
 	return took, nil
@@ -193,21 +201,28 @@ func (l *Large) Watch(ctx context.Context, watchers, puts int) error {
 	return nil
 }
 
-// RenewLeases grants leases, and renews each of them the given number of times.
-func (l *Large) RenewLeases(ctx context.Context, leases, renewals int) error {
-	const callers, seconds = 64, 3600
+// leaseCallers is the number of callers that grant or renew leases at once.
+const leaseCallers = 64
+
+// Grant grants this many leases.
+func (l *Large) Grant(ctx context.Context, leases int, ttl time.Duration) ([]clientv3.LeaseID, error) {
 	ids := make([]clientv3.LeaseID, leases)
-	err := runConcurrently(leases, callers, func(i int) error {
-		lease, err := l.client.Grant(ctx, seconds)
+	return ids, runConcurrently(leases, leaseCallers, func(i int) error {
+		lease, err := l.client.Grant(ctx, int64(ttl.Seconds()))
 		if err == nil {
 			ids[i] = lease.ID
 		}
 		return err
 	})
+}
+
+// RenewLeases grants leases, and renews each of them the given number of times.
+func (l *Large) RenewLeases(ctx context.Context, leases, renewals int) error {
+	ids, err := l.Grant(ctx, leases, time.Hour)
 	if err != nil {
 		return err
 	}
-	return runConcurrently(renewals*leases, callers, func(i int) error {
+	return runConcurrently(renewals*leases, leaseCallers, func(i int) error {
 		_, err := l.client.KeepAliveOnce(ctx, ids[i%leases])
 		return err
 	})

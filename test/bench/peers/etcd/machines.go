@@ -2,6 +2,7 @@ package etcd
 
 import (
 	"context"
+	"crypto/tls"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -24,39 +25,63 @@ import (
 
 // Here a machine is a simulated host: a network namespace that runs one server. These are the ports on each machine.
 const (
-	grpcPort     = 2379
+	GRPCPort     = 2379
 	peerPort     = 2380
 	httpPort     = 2381
 	proposerPort = 3001
 	acceptorPort = 4001
 	learnerPort  = 5001
-	clientPort   = 6001
+	ClientPort   = 6001
+	ConsulPort   = 8500
+	DNSPort      = 8600
 )
+
+// Options say how machines are set up.
+type Options struct {
+	Delay     time.Duration // between two machines, one way
+	HasConsul bool          // our machines serve Consul's API and DNS
+	IsSecure  bool          // see Secure
+}
+
+// newNetwork also returns the credentials of a secure cluster, or nil. Callers begin as the operator.
+func (o Options) newNetwork(ctx context.Context, dir string) (*members.Network, *credentials, error) {
+	network, err := members.NewNetwork(ctx, o.Delay)
+	if err != nil || !o.IsSecure {
+		return network, nil, err
+	}
+	c, err := newCredentials(dir, network)
+	if err == nil {
+		network.Login.TLS = c.operator
+	}
+	return network, c, err
+}
 
 // etcdMachines is an etcd cluster with each member on a machine of a members.Network.
 type etcdMachines struct {
 	*members.Cluster // points into the field etcd
 	etcd             *cluster
-	delay            time.Duration
+	options          Options
 }
 
-// OnMachines puts each member of peer on its own machine, with the given one-way delay between machines. peer must be
-// an etcd cluster of this package.
-func OnMachines(peer system.System, delay time.Duration) (system.System, error) {
+// OnMachines puts each member of peer on its own machine. The peer must be etcd.
+func OnMachines(peer system.System, options Options) (system.System, error) {
 	c, ok := peer.(*cluster)
 	if !ok {
 		return nil, fmt.Errorf("%s on machines: %w", peer.Name(), system.ErrUnsupported)
 	}
-	return &etcdMachines{Cluster: &c.Cluster, etcd: c, delay: delay}, nil
+	return &etcdMachines{Cluster: &c.Cluster, etcd: c, options: options}, nil
 }
 
 // Start implements system.System.
 func (n *etcdMachines) Start(ctx context.Context, dir string) (err error) {
-	if n.Network, err = members.NewNetwork(ctx, n.delay); err != nil {
+	if n.Network, n.etcd.credentials, err = n.options.newNetwork(ctx, dir); err != nil {
 		return err
 	}
-	n.etcd.grpc, n.etcd.http = n.Network.Addresses(grpcPort), n.Network.Addresses(httpPort)
-	return n.etcd.start(ctx, dir, n.Network.Addresses(peerPort))
+	n.etcd.grpc, n.etcd.http = n.Network.Addresses(GRPCPort), n.Network.Addresses(httpPort)
+	if err := n.etcd.start(ctx, dir, n.Network.Addresses(peerPort)); err != nil || !n.options.IsSecure {
+		return err
+	}
+	return n.etcd.credentials.logIn(ctx, n.Network)
 }
 
 // Connect implements system.System.
@@ -70,23 +95,24 @@ func (n *etcdMachines) Connect(protocol string) (system.Connector, error) {
 // paxosMachines is our cluster as three machines on a members.Network.
 type paxosMachines struct {
 	members.Cluster
-	args  []string
-	delay time.Duration
+	args        []string
+	options     Options
+	credentials *credentials // nil without TLS
 }
 
-// OurMachines returns three machines that run program with the extra flags args, with the given one-way delay between
-// them.
-func OurMachines(program string, args []string, delay time.Duration) system.System {
-	m := &paxosMachines{args: args, delay: delay}
+// OurMachines returns three machines that run program with the extra flags args.
+func OurMachines(program string, args []string, options Options) system.System {
+	m := &paxosMachines{args: args, options: options}
 	m.System, m.Program, m.FindLeader = "paxos", program, m.findLeader
 	m.Env = tuning.Environment(os.Environ(), args) // else a node re-executes itself, and may outlive the bench
-	m.Env = append(m.Env, "PAXOS_INSECURE=true")   // an older program (-node) may lack the flag
+	// An older program (-node) may lack the flag --insecure.
+	m.Env = append(m.Env, fmt.Sprint("PAXOS_INSECURE=", !options.IsSecure))
 	return m
 }
 
 // Start implements system.System.
 func (m *paxosMachines) Start(ctx context.Context, dir string) (err error) {
-	if m.Network, err = members.NewNetwork(ctx, m.delay); err != nil {
+	if m.Network, m.credentials, err = m.options.newNetwork(ctx, dir); err != nil {
 		return err
 	}
 	var list []string
@@ -97,10 +123,20 @@ func (m *paxosMachines) Start(ctx context.Context, dir string) (err error) {
 	for i, name := range members.Machines {
 		args[i] = append([]string{
 			"--machine", name, "--machines", strings.Join(list, ","), "--data", filepath.Join(dir, name),
-			"--etcd-listen", m.Network.Addresses(grpcPort)[i],
+			"--etcd-listen", m.Network.Addresses(GRPCPort)[i],
 		}, m.args...)
+		if m.options.HasConsul {
+			args[i] = append(args[i], "--consul-listen", m.Network.Addresses(ConsulPort)[i],
+				"--dns-listen", m.Network.Addresses(DNSPort)[i])
+		}
+		if m.options.IsSecure {
+			args[i] = append(args[i], m.credentials.ourFlags(name)...)
+		}
 	}
-	return m.Run(ctx, dir, args, m.initialize)
+	if err := m.Run(ctx, dir, args, m.initialize); err != nil || !m.options.IsSecure {
+		return err
+	}
+	return m.credentials.logIn(ctx, m.Network)
 }
 
 // initialize initialises the cluster, checks that every machine is ready, and writes a key at each.
@@ -120,7 +156,7 @@ func (m *paxosMachines) initialize(ctx context.Context) error {
 			return fmt.Errorf("%s does not have the newest cluster version yet", h.Node)
 		}
 	}
-	for _, address := range m.Network.Addresses(grpcPort) {
+	for _, address := range m.Network.Addresses(GRPCPort) {
 		if err := putAt(ctx, m.Network, address); err != nil {
 			return err
 		}
@@ -144,10 +180,24 @@ func (m *paxosMachines) findLeader(ctx context.Context) (int, error) {
 // Connect implements system.System.
 func (m *paxosMachines) Connect(protocol string) (system.Connector, error) {
 	if protocol == "http" {
-		return &system.HTTPConnector{Addresses: m.Network.Addresses(clientPort), Dial: m.Network.Dial,
+		return &system.HTTPConnector{Addresses: m.Network.Addresses(ClientPort), Dial: m.Network.Dial,
 			NewUser: system.NewRESTUser}, nil
 	}
+	if protocol == "client" {
+		return system.NewClientConnector(m.Network.Addresses(ClientPort), ClientOptions(m.Network)...)
+	}
 	return newMachineConnector(m.Network, protocol)
+}
+
+// ClientOptions returns the options with which our Go client reaches the machines.
+func ClientOptions(network *members.Network) []client.Option {
+	options := []client.Option{
+		client.WithDialer(func(ctx context.Context, _, to string) (net.Conn, error) { return network.Dial(ctx, to) }),
+	}
+	if login := network.Login; login.TLS != nil {
+		options = append(options, client.WithTLS(login.TLS), client.WithUser(login.User, login.Password))
+	}
+	return options
 }
 
 // Elections implements system.ElectionCounter.
@@ -170,7 +220,7 @@ func (m *paxosMachines) Elections(ctx context.Context) (sum int64, _ error) {
 func (m *paxosMachines) Profile(ctx context.Context, dir string, seconds int) error {
 	var errs [members.Size]error
 	var running sync.WaitGroup
-	for i, address := range m.Network.Addresses(clientPort) {
+	for i, address := range m.Network.Addresses(ClientPort) {
 		running.Go(func() {
 			save := func(profile, suffix string) error {
 				data, err := m.request(ctx, http.MethodGet, address, "/debug/pprof/"+profile)
@@ -194,15 +244,22 @@ func (m *paxosMachines) get(ctx context.Context, address, path string, to any) e
 	return json.Unmarshal(body, to)
 }
 
-// request returns the body of a response, which must have status 200.
 func (m *paxosMachines) request(ctx context.Context, method, address, path string) ([]byte, error) {
-	request, err := http.NewRequestWithContext(ctx, method, "http://"+address+path, nil)
+	if m.credentials == nil {
+		return request(ctx, m.Network, nil, method, address+path)
+	}
+	return request(ctx, m.Network, m.credentials.operator, method, address+path)
+}
+
+// request returns the body of a response, which must have status 200. target is a URL without its scheme.
+func request(ctx context.Context, network *members.Network, config *tls.Config, method, target string) ([]byte, error) {
+	request, err := http.NewRequestWithContext(ctx, method, network.Login.URL(target), nil)
 	if err != nil {
 		return nil, err
 	}
-	network := m.Network // a dial may outlive its request, and Stop clears the field
 	transport := &http.Transport{
 		DisableKeepAlives: true,
+		TLSClientConfig:   config,
 		DialContext:       func(ctx context.Context, _, to string) (net.Conn, error) { return network.Dial(ctx, to) },
 	}
 	response, err := transport.RoundTrip(request)
@@ -226,7 +283,7 @@ func newMachineConnector(network *members.Network, protocol string) (system.Conn
 	if protocol != "grpc" {
 		return nil, fmt.Errorf("machines have no way %q: %w", protocol, system.ErrUnsupported)
 	}
-	w, err := newGRPCConnector(network, connections/members.Size, network.Addresses(grpcPort))
+	w, err := newGRPCConnector(network, connections/members.Size, network.Addresses(GRPCPort))
 	return machineConnector{w}, err
 }
 

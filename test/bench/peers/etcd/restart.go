@@ -44,7 +44,7 @@ func killAndRestart(ctx context.Context, c *members.Cluster) error {
 		defer cancel()
 		var errs [members.Size]error
 		var wg sync.WaitGroup
-		for i, address := range c.Network.Addresses(grpcPort) {
+		for i, address := range c.Network.Addresses(GRPCPort) {
 			wg.Go(func() {
 				if errs[i] = putAt(ctx, c.Network, address); errs[i] == nil {
 					cancel()
@@ -61,7 +61,7 @@ func killAndRestart(ctx context.Context, c *members.Cluster) error {
 // StartMachine implements system.Restarter.
 func (n *etcdMachines) StartMachine(ctx context.Context, machine int, key string) error {
 	return startMachine(ctx, n.Cluster, machine, func(ctx context.Context) error {
-		c, err := dial(n.Network, n.Network.Addresses(grpcPort)[machine])
+		c, err := Dial(n.Network, n.Network.Addresses(GRPCPort)[machine])
 		if err != nil {
 			return err
 		}
@@ -93,7 +93,7 @@ func startMachine(ctx context.Context, c *members.Cluster, machine int, read fun
 
 // putAt writes one key at address, over a new connection.
 func putAt(ctx context.Context, network *members.Network, address string) error {
-	c, err := dial(network, address)
+	c, err := Dial(network, address)
 	if err != nil {
 		return err
 	}

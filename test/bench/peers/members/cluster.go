@@ -39,6 +39,9 @@ func (c *Cluster) LoseLeader(ctx context.Context, silently bool) (int, error) {
 	return c.KillOrPause(c.Member(leader), silently)
 }
 
+// Machines returns the network of the members, or nil on loopback.
+func (c *Cluster) Machines() *Network { return c.Network }
+
 // LeaderMachine implements system.Networked.
 func (c *Cluster) LeaderMachine(ctx context.Context) (int, error) { return c.FindLeader(ctx) }
 

@@ -2,6 +2,7 @@ package members
 
 import (
 	"context"
+	"crypto/tls"
 	"errors"
 	"fmt"
 	"net"
@@ -24,6 +25,8 @@ var Machines = [Size]string{"m1", "m2", "m3"}
 // Network is a network namespace for each machine. Without a delay, packets cross a bridge and never leave the
 // kernel. With one, the routes between machines lead through a relay in this process. It needs root and iproute2.
 type Network struct {
+	Login Login
+
 	world      *netns.World
 	addresses  []netip.Addr
 	namespaces []*os.File
@@ -142,14 +145,19 @@ func (n *Network) Addresses(port uint16) (list []string) {
 }
 
 // Dial connects over TCP to a machine from that same machine, and so without delay. It refuses other addresses.
-func (n *Network) Dial(ctx context.Context, address string) (conn net.Conn, _ error) {
+func (n *Network) Dial(ctx context.Context, address string) (net.Conn, error) {
+	return n.DialOver(ctx, "tcp", address)
+}
+
+// DialOver is like Dial, over "tcp" or "udp".
+func (n *Network) DialOver(ctx context.Context, protocol, address string) (conn net.Conn, _ error) {
 	to, err := netip.ParseAddrPort(address)
 	machine := slices.Index(n.addresses, to.Addr())
 	if err != nil || machine < 0 {
 		return nil, fmt.Errorf("%q is not an address of a machine", address)
 	}
 	err = n.inNamespace(machine, func() (err error) {
-		conn, err = new(net.Dialer).DialContext(ctx, "tcp", address)
+		conn, err = new(net.Dialer).DialContext(ctx, protocol, address)
 		return err
 	})
 	return conn, err
@@ -176,4 +184,18 @@ func (n *Network) Close() error {
 		err = errors.Join(err, namespace.Close())
 	}
 	return err
+}
+
+// Login is what callers on a network present. The zero value stands for plain connections without a user.
+type Login struct {
+	TLS            *tls.Config
+	User, Password string
+}
+
+// URL returns the URL of host:port.
+func (l Login) URL(address string) string {
+	if l.TLS != nil {
+		return "https://" + address
+	}
+	return "http://" + address
 }

@@ -1,0 +1,46 @@
+package report
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"strings"
+)
+
+// Sweep is the operation of the cells that time each call of an API. A page has a table of its own for their rows.
+const Sweep = "sweep"
+
+// CallCPU returns the figure for the servers' CPU for one call of a sweep. It is in Result.More.
+func CallCPU(call string) Figure { return Figure(call + ", µs") }
+
+// sweepTable returns a Markdown table with a line for each API. It has the median of the calls' ratios, and names the
+// calls at which the peer is better. A call's ratio is the worse one of its two store sizes.
+func sweepTable(list []Comparison) string {
+	var apis []string
+	ratios := map[string]map[string]float64{} // by API and call
+	for _, c := range list {
+		if c.Ours.Op != Sweep {
+			continue
+		}
+		api, call, _ := strings.Cut(c.Description, " ")
+		if ratios[api] == nil {
+			apis, ratios[api] = append(apis, api), map[string]float64{}
+		}
+		ratios[api][call] = max(ratios[api][call], Median(c.Ratios()))
+	}
+	var b strings.Builder
+	b.WriteString("| API | calls | median ratio | calls that we lose |\n| --- | ---: | ---: | --- |\n")
+	for _, api := range apis {
+		var all []float64
+		var lost []string
+		for call, ratio := range ratios[api] {
+			if all = append(all, ratio); ratio > 1 {
+				lost = append(lost, fmt.Sprintf("`%s` **%s**", call, formatFactor(ratio)))
+			}
+		}
+		slices.Sort(lost)
+		fmt.Fprintf(&b, "| %s | %d | %s | %s |\n", api, len(all), formatFactor(Median(all)),
+			cmp.Or(strings.Join(lost, ", "), "none"))
+	}
+	return b.String()
+}
