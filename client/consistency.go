@@ -78,15 +78,17 @@ func (l Consistency) addTo(c *Client, query url.Values, header http.Header) {
 	if l.name == "bounded" {
 		query.Set("max_age", l.maxAge.String())
 	}
-	if l.name == "session" {
-		token := l.token
-		if token == "" {
-			token = c.SessionToken()
-		}
-		if token != "" {
-			header.Set(HeaderToken, token)
-		}
+	if token := l.tokenAt(c); token != "" {
+		header.Set(HeaderToken, token)
 	}
+}
+
+// tokenAt returns the session token that a read of c sends, or "".
+func (l Consistency) tokenAt(c *Client) string {
+	if l.name == "session" && l.token == "" {
+		return c.SessionToken()
+	}
+	return l.token
 }
 
 // ReadOption configures a read. See [Consistency], [AtRevision], [Limit], [PageSize] and [KeysOnly].

@@ -34,6 +34,6 @@
 //   - [ErrUnknown]: the write may have been applied. Pass [KeyOf](err) to [Client.Outcome] or
 //     [Client.Burn] to find out.
 //
-// The Client speaks HTTP, and from its second write on sends writes over a stream (package wire).
+// The Client speaks HTTP, and from its second write or Get on sends those over a stream (package wire).
 // It takes no part in Paxos: the client services do that for it (package session).
 package client

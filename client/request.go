@@ -34,6 +34,8 @@ type request struct {
 	// fills in the HTTP fields when they are needed.
 	command  command
 	attempts int // so far
+	// get is the request's form for streams if it is a Get, or nil. The HTTP fields are then unset.
+	get *keyRead
 }
 
 // timeBudget is the time that a call or an attempt may take.
@@ -143,13 +145,22 @@ func (c *Client) tryAll(b timeBudget, req *request, answer any) error {
 // caller may try another address.
 func (c *Client) tryOne(b timeBudget, at int, req *request, answer any) (next bool, err error) {
 	if req.attempts++; req.command != nil {
-		if s := c.streamTo(&b, at); s != nil {
+		if s := c.streamTo(&b, at, true); s != nil {
 			if next, err, usedStream := tryStream(b, s, req); usedStream {
 				return next, err
 			}
 			b.readClock()
 		}
 		req.ensureHTTP()
+	} else if req.get != nil {
+		if s := c.streamTo(&b, at, false); s != nil {
+			if next, err, usedStream := tryGet(b, s, req, answer.(*Got)); usedStream {
+				return next, err
+			}
+			b.readClock()
+		}
+		req = new(c.getRequest(req.get.key, req.get.opts))
+		req.isStoreCall = true
 	}
 	ctx, cancel := b.context()
 	defer cancel()

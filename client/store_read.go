@@ -22,12 +22,20 @@ func One(key string) KeySpan { return KeySpan{Key: key} }
 
 // Get returns a key and its value, or [ErrNotFound].
 func (c *Client) Get(ctx context.Context, key string, opts ...ReadOption) (g Got, err error) {
-	path, err := keyPath(key)
-	if err != nil {
+	if err := checkKey(key); err != nil {
 		return g, err
 	}
-	err = c.retry(ctx, c.readRequest(path, opts), &g)
+	c.countCommand()
+	req := request{idempotent: true, get: c.keyReadOf(key, opts)}
+	if req.get == nil {
+		req = c.getRequest(key, opts)
+	}
+	err = c.retry(ctx, req, &g)
 	return g, err
+}
+
+func (c *Client) getRequest(key string, opts []ReadOption) request {
+	return c.readRequest("/kv/"+escapeKey(key), opts)
 }
 
 // Range yields the keys of a span in order, up to [Limit]. It fetches them in pages, all at the

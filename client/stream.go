@@ -1,7 +1,6 @@
 package client
 
 import (
-	"encoding/json"
 	"errors"
 	"fmt"
 	"time"
@@ -15,12 +14,12 @@ import (
 // wire). The Client sends writes over a stream when it can, and falls back to HTTP.
 
 const (
-	// firstStreamedCommand is the number of the command that opens a stream. A program that writes only once is faster
+	// firstStreamedCommand is the number of the write or Get that opens a stream. A program that calls only once is faster
 	// with HTTP.
 	firstStreamedCommand = 2
 	// frameMargin bounds the bytes of a frame besides the command's body and key.
 	frameMargin = 64
-	// maxSpareBytes is the largest buffer size with which a streamedCommand is kept for reuse.
+	// maxSpareBytes is the largest buffer size with which a streamedCall is kept for reuse.
 	maxSpareBytes = 32 << 10
 )
 
@@ -30,9 +29,9 @@ func (c *Client) countCommand() {
 	}
 }
 
-// streamTo returns the stream to an address, and opens it if necessary. It returns nil if the
-// caller must use HTTP.
-func (c *Client) streamTo(b *timeBudget, at int) *calls.Stream {
+// streamTo returns the stream to an address, and begins to open it if necessary. It returns nil if the caller must use
+// HTTP. A write waits for the opening. A read does not, so an Upgrade that hangs never delays it.
+func (c *Client) streamTo(b *timeBudget, at int, waits bool) *calls.Stream {
 	if at >= len(c.streams) {
 		return nil
 	}
@@ -41,7 +40,7 @@ func (c *Client) streamTo(b *timeBudget, at int) *calls.Stream {
 		return s
 	}
 	opening := address.Open()
-	if opening == nil {
+	if opening == nil || !waits {
 		return address.Stream()
 	}
 	limit := time.NewTimer(time.Until(b.deadline))
@@ -55,37 +54,45 @@ func (c *Client) streamTo(b *timeBudget, at int) *calls.Stream {
 	return address.Stream()
 }
 
-// streamedCommand is one attempt to send a command over a stream.
-type streamedCommand struct {
+// streamedCall is one attempt to send a command or a read over a stream.
+type streamedCall struct {
 	calls.Call
 	budget timeBudget
-	key    string
+	get    *keyRead // nil for a command
+	key    string   // the command's idempotency key
 	body   []byte
 }
 
 // Append appends the command's frame to b. The stream calls it just before sending, so the timeout is up to date.
-func (s *streamedCommand) Append(b []byte, id uint64) []byte {
-	s.budget.now = s.Now
+func spareCall(a *calls.Address) *streamedCall {
+	if x, ok := a.CallPool.Get().(*streamedCall); ok {
+		return x
+	}
+	return &streamedCall{}
+}
+
+func (s *streamedCall) Append(b []byte, id uint64) []byte {
+	if s.budget.now = s.Now; s.get != nil {
+		read := wire.Read{ID: id, Timeout: s.budget.serviceTimeout(), Freshness: s.get.freshness, Seen: s.get.seen}
+		return wire.AppendRead(b, read, s.get.key)
+	}
 	return wire.AppendWrite(b, id, s.budget.serviceTimeout(), s.key, s.body)
 }
 
 // free returns s to the address's pool, unless its buffers are large.
-func (s *streamedCommand) free(a *calls.Address) {
+func (s *streamedCall) free(a *calls.Address) {
 	if cap(s.body)+cap(s.Answer) <= maxSpareBytes {
-		s.budget, s.key = timeBudget{}, ""
+		s.budget, s.get, s.key = timeBudget{}, nil, ""
 		a.CallPool.Put(s)
 	}
 }
 
 // tryStream is like tryHTTP, but uses a stream. If usedStream is false, nothing was sent and the caller must use HTTP.
 func tryStream(b timeBudget, s *calls.Stream, req *request) (next bool, err error, usedStream bool) {
-	cmd, _ := s.Address.CallPool.Get().(*streamedCommand)
-	if cmd == nil {
-		cmd = &streamedCommand{}
-	}
+	cmd := spareCall(s.Address)
 	defer cmd.free(s.Address)
 	cmd.budget, cmd.key, cmd.body = b, req.command.idempotencyKey(), req.command.appendBody(cmd.body[:0])
-	cmd.Now, cmd.Deadline, cmd.Bytes = b.now, b.deadline, len(cmd.body)
+	cmd.Now, cmd.Deadline, cmd.Bytes, cmd.NoWait = b.now, b.deadline, len(cmd.body), false
 	if len(cmd.body)+len(cmd.key)+frameMargin > wire.MaxFrameBytes {
 		return false, nil, false // by HTTP, the service explains the limit
 	}
@@ -109,15 +116,10 @@ func tryStream(b timeBudget, s *calls.Stream, req *request) (next bool, err erro
 }
 
 // readAnswer decodes an answer from a stream. A problem means that the command changed nothing.
-func (req *request) readAnswer(cmd *streamedCommand, s *calls.Stream) (problem *Problem, err error) {
+func (req *request) readAnswer(cmd *streamedCall, s *calls.Stream) (problem *Problem, err error) {
 	switch cmd.Kind {
 	case wire.KindRefused:
-		_, text, err := wire.DecodeRefused(cmd.Answer)
-		if err == nil {
-			problem = new(Problem)
-			err = json.Unmarshal(text, problem)
-		}
-		if err != nil {
+		if problem, err = readRefusal(cmd.Answer); err != nil {
 			return nil, err
 		}
 		return req.command.mapProblem(problem), nil

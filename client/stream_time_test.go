@@ -66,6 +66,9 @@ type noQuorumTransport struct{ requests int }
 
 // RoundTrip implements http.RoundTripper.
 func (p *noQuorumTransport) RoundTrip(r *http.Request) (*http.Response, error) {
+	if r.Header.Get("Upgrade") != "" {
+		return nil, errors.ErrUnsupported
+	}
 	p.requests++
 	wait := 1500 * time.Millisecond
 	if timeout := r.URL.Query().Get("timeout"); timeout != "" {

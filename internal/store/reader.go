@@ -84,6 +84,12 @@ func (r *Reader) Key(ctx context.Context, read Read, key string, t *budget.Ticke
 	return *k, l.Source, LostError(err)
 }
 
+// Find is like Key for many keys of one state, but loads no value. After an error, the loop may still write to keys.
+func (r *Reader) Find(ctx context.Context, read Read, keys []KeyRead) (Source, error) {
+	l, err := r.lookUp(ctx, read, keys)
+	return l.Source, err
+}
+
 // ValueLost is the code of a read that includes a value which no learner has.
 const ValueLost serve.Code = "value-lost"
 

@@ -17,7 +17,8 @@
 //
 // # The stream of commands
 //
-// POST /send with "Upgrade: x-paxos-commands/1" opens it. The program sends kind 1, and the service the others.
+// POST /send with "Upgrade: x-paxos-commands/1" opens it. For a write, the program sends kind 1, and the service the
+// others.
 // Each line below gives a kind, its name, and its fields in order, separated by "|". A field is a number unless stated
 // otherwise. A type follows a comma: "key, bytes" is one field.
 //
@@ -63,6 +64,13 @@
 // key on. This frame puts k = v, with id 1:
 //
 //	00 00 00 1a   01   01 00 00   01 06   00 00   01  01 01 6b 01 76 00 00 00 00 00 00 00 00 00 00 00   00
+//
+// If the answer that opens the stream has the header Paxos-Reads, the program may also send kind 6 (see below), with
+// the mode 0, 1 or 2, and with a timeout as for a write. The service answers with kind 9; with kind 3, also for a
+// missing key; or with kind 7 and status 0, and the program then repeats the read as an ordinary HTTP request.
+//
+//	9 found = id | revision | the first slot not applied | age in ms plus 1, or 0 if unknown | the learner's id, bytes
+//	        | create revision | mod revision | version | lease, 8 bytes | rest: the value
 //
 // # The stream of reads
 //

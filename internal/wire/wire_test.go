@@ -238,6 +238,12 @@ func checkCanonical(t *testing.T, kind wire.Kind, content, frame []byte) {
 			return
 		}
 		encoded = wire.AppendAnswer(nil, a)
+	case wire.KindFound:
+		f, err := wire.ReadFound(content)
+		if err != nil {
+			return
+		}
+		again = wire.AppendFound(nil, &f)
 	default:
 		return
 	}

@@ -36,7 +36,8 @@ func (s *Server) audit(class routes.Class) gin.HandlerFunc {
 			if span, named := s.spanOf(c, route); named {
 				e.Keys = []auditlog.Key{auditlog.KeyOf(span)}
 			}
-			s.record(e, c.Writer.Status(), c.Writer.Header().Get(api.HeaderRevision))
+			revision, _ := strconv.ParseUint(c.Writer.Header().Get(api.HeaderRevision), 10, 64) // 0 if there is none
+			s.AuditRequest(e, c.Writer.Status(), revision)
 		})
 	}
 }
@@ -45,25 +46,6 @@ func (s *Server) audit(class routes.Class) gin.HandlerFunc {
 // service audits such a read itself.
 func (s *Server) isRelayed(peer certs.Names) bool {
 	return s.reads != nil && peer.HasRole(paxos.ClientRole)
-}
-
-// record writes an audit entry with the verdict that an HTTP status stands for.
-func (s *Server) record(e auditlog.Entry, status int, revision string) {
-	switch {
-	case status < http.StatusBadRequest:
-		e.Verdict = auditlog.OK
-	case status == http.StatusUnauthorized, status == http.StatusTooManyRequests:
-		e.Verdict = auditlog.Unauthenticated
-	case status == http.StatusForbidden:
-		e.Verdict = auditlog.Denied
-	case status == http.StatusGatewayTimeout:
-		e.Verdict = auditlog.Unknown
-	default:
-		e.Verdict = auditlog.Failed
-	}
-	n, _ := strconv.ParseUint(revision, 10, 64) // 0 if the answer has no revision
-	e.Status, e.Revision = status, paxos.Number(n)
-	s.Node.Audit.Record(e)
 }
 
 // spanOf returns the keys that a request names in its path or query.

@@ -70,6 +70,7 @@ func New(e *httpio.Endpoint, role routes.Role, links routes.Links, p Parts) *Ser
 		s.relay = &relay.Relay{Keys: keys, Learners: p.Learners}
 		s.writes = writes.New(s.Endpoint, p.Store)
 		s.streams = s.writes.Streams()
+		s.streams.HandleReads = keys.StreamedGets(p.Learners)
 		s.services = &services.Server{Endpoint: s.Endpoint, Catalog: p.Catalog}
 		s.page = page.New(s.Endpoint, page.Cluster{Gossip: links.Gossip, Hub: links.Hub, Faults: p.LocalFaults})
 	}

@@ -142,7 +142,9 @@ func (a *Address) dial() (s *Stream, unsupported bool) {
 	code := response.StatusCode
 	opened := code == http.StatusSwitchingProtocols && response.Header.Get("Upgrade") == a.Protocol
 	if opened && isDuplex && window > 0 && timer.Stop() {
-		return newStream(a, conn, cancel, paxos.NodeID(response.Header.Get(wire.HeaderFrom)), window), false
+		s = newStream(a, conn, cancel, paxos.NodeID(response.Header.Get(wire.HeaderFrom)), window)
+		s.TakesReads = response.Header.Get(wire.HeaderReads) != ""
+		return s, false
 	}
 	_ = response.Body.Close()
 	return nil, code < http.StatusInternalServerError || code == http.StatusNotImplemented

@@ -37,7 +37,7 @@ func (s *Stream) read() {
 func (s *Stream) handleFrame(kind wire.Kind, content []byte) error {
 	switch kind {
 	case 0:
-	case wire.KindApplied, wire.KindRefused, wire.KindAnswer:
+	case wire.KindApplied, wire.KindRefused, wire.KindAnswer, wire.KindFound:
 		return s.deliver(kind, content)
 	case wire.KindLeaving:
 		s.drain(false)

@@ -50,6 +50,8 @@ type Call struct {
 	Deadline time.Time // the deadline for the answer
 	Bytes    int       // the size of the request, if it may be large
 	Batch    bool      // the request may wait a moment, to be written with others
+	// NoWait makes Do return ErrNotAccepting if the window is full.
+	NoWait bool
 
 	Kind      wire.Kind // of the answer
 	Answer    []byte    // the answer's frame, after the kind
@@ -61,8 +63,11 @@ type Call struct {
 
 // Stream is a connection that carries many concurrent requests.
 type Stream struct {
-	Address  *Address
-	From     paxos.NodeID // the node that answers
+	Address *Address
+	From    paxos.NodeID // the node that answers
+	// TakesReads is set if a stream of commands also carries reads.
+	TakesReads bool
+
 	conn     io.ReadWriteCloser
 	cancel   context.CancelFunc
 	window   int64
@@ -142,6 +147,8 @@ func (s *Stream) acquireWindow(ctx context.Context, c *Call, units int64) error 
 	}
 	if s.Address.Window > 0 {
 		return ErrFull
+	} else if c.NoWait {
+		return ErrNotAccepting
 	}
 	ctx, cancel := context.WithDeadline(ctx, c.Deadline)
 	defer cancel()

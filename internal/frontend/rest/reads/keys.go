@@ -137,8 +137,7 @@ func (a *keyAnswer) response(header http.Header) httpio.Response {
 	}
 	switch status := a.status(); status {
 	case http.StatusNotFound:
-		return httpio.ProblemResponse(header,
-			httpbase.NewProblem("no-such-key", status, fmt.Sprintf("there is no key %q", storeio.Clip(a.key)), ""))
+		return httpio.ProblemResponse(header, noSuchKey(a.key))
 	case http.StatusNotModified:
 		return httpio.Response{Status: status}
 	case http.StatusPreconditionFailed:
@@ -151,6 +150,10 @@ func (a *keyAnswer) response(header http.Header) httpio.Response {
 	got := api.Got{KV: kvjson.KeyToJSON(*a.found, false), Freshness: fresh}
 	body, _ := storehttp.CompactJSON(got) // a key always encodes
 	return httpio.Response{Status: http.StatusOK, ContentType: "application/json", Body: body}
+}
+
+func noSuchKey(key string) *httpbase.ProblemDetails {
+	return httpbase.NewProblem("no-such-key", http.StatusNotFound, fmt.Sprintf("there is no key %q", storeio.Clip(key)), "")
 }
 
 // rawResponse has the value as its body, and the key's other fields as headers.

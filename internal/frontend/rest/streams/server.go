@@ -32,6 +32,8 @@ type Options struct {
 	EndsOnStop bool
 	// Handle makes the handler of a new stream.
 	Handle func(*Stream) Handler
+	// HandleReads, if not nil, makes a second handler, which gets the frames of wire.KindRead.
+	HandleReads func(*Stream) Handler
 }
 
 // Server has the open streams of one protocol.
@@ -79,10 +81,13 @@ func (s *Server) Open(c *gin.Context) error {
 	}
 	answer := "HTTP/1.1 101 Switching Protocols\r\nConnection: Upgrade\r\nUpgrade: " + s.Protocol + "\r\n" +
 		wire.HeaderFrom + ": " + string(s.endpoint.Settings.ID) + "\r\n" + wire.HeaderWindow + ": " +
-		strconv.Itoa(s.Window) + "\r\n\r\n"
+		strconv.Itoa(s.Window) + "\r\n"
+	if s.HandleReads != nil {
+		answer += wire.HeaderReads + ": 1\r\n"
+	}
 	early, _ := buffered.Reader.Peek(buffered.Reader.Buffered())
 	streamConn := NewConn(conn, io.MultiReader(bytes.NewReader(bytes.Clone(early)), conn))
-	if _, err = streamConn.Write([]byte(answer)); err == nil {
+	if _, err = streamConn.Write([]byte(answer + "\r\n")); err == nil {
 		caller := storeio.StreamCaller{Origin: storeio.CallerOf(c), Credentials: storeio.CredentialsOf(c.Request)}
 		err = s.Serve(streamConn, &caller)
 	}

@@ -30,6 +30,7 @@ type Handler interface {
 type Output struct {
 	B    []byte
 	conn *Conn
+	link *budget.Link
 	err  error
 }
 
@@ -42,7 +43,9 @@ func (o *Output) WriteIfFull() {
 
 func (o *Output) write() {
 	if len(o.B) > 0 && o.err == nil {
+		o.link.Begin()
 		_, o.err = o.conn.Write(o.B)
+		o.link.End()
 	}
 	o.B = o.B[:0]
 }
@@ -52,6 +55,7 @@ type Stream struct {
 	Now     time.Time // when the last requests arrived; for Take
 	Context context.Context
 	Caller  *storeio.StreamCaller
+	Writing *budget.Link // for what waits to be written: the budget cuts a stream that has stalled
 	server  *Server
 	handler Handler
 	conn    *Conn
@@ -77,7 +81,10 @@ func newStream(s *Server, conn *Conn, caller *storeio.StreamCaller) *Stream {
 	}
 	st.Context, st.cancel = context.WithCancel(context.Background())
 	st.ticket = s.endpoint.Budget.Ticket(st.Context, caller.Origin.Name(), &budget.Link{Cut: st.cancel}, budget.Forever)
-	st.handler = s.Handle(st)
+	st.Writing = &budget.Link{Cut: st.cancel}
+	if st.handler = s.Handle(st); s.HandleReads != nil {
+		st.handler = withReads{reads: s.HandleReads(st), others: st.handler}
+	}
 	return st
 }
 
@@ -240,7 +247,7 @@ func (s *Stream) write() error {
 	beat := time.NewTicker(wire.HeartbeatEvery)
 	defer beat.Stop()
 	stopping := s.server.endpoint.Life.Done()
-	out := &Output{conn: s.conn}
+	out := &Output{conn: s.conn, link: s.Writing}
 	for {
 		select {
 		case <-s.Context.Done():

@@ -1,0 +1,26 @@
+package storeio
+
+import (
+	"net/http"
+
+	"paxos/internal/security/auditlog"
+	"paxos/paxos"
+)
+
+// AuditRequest records a request with the verdict of its status. The revision is 0 if the answer is of no state.
+func (e *Endpoint) AuditRequest(entry auditlog.Entry, status int, revision uint64) {
+	switch {
+	case status < http.StatusBadRequest:
+		entry.Verdict = auditlog.OK
+	case status == http.StatusUnauthorized, status == http.StatusTooManyRequests:
+		entry.Verdict = auditlog.Unauthenticated
+	case status == http.StatusForbidden:
+		entry.Verdict = auditlog.Denied
+	case status == http.StatusGatewayTimeout:
+		entry.Verdict = auditlog.Unknown
+	default:
+		entry.Verdict = auditlog.Failed
+	}
+	entry.Status, entry.Revision = status, paxos.Number(revision)
+	e.Node.Audit.Record(entry)
+}
