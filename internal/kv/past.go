@@ -3,6 +3,7 @@ package kv
 import (
 	"math"
 	"slices"
+	"sort"
 
 	"paxos/internal/base/trees"
 )
@@ -168,9 +169,22 @@ const maxSteps = 8
 // changesPerKey is how many changes countAt examines in the time in which eachAt visits one key.
 const changesPerKey = 16
 
-// hasFewChangesSince reports whether countAt is cheaper than a visit of all keys of a span.
+// hasFewChangesSince reports whether countAt is cheaper than eachAt, which visits a span's keys and its deletions.
 func (s *store) hasFewChangesSince(revision Revision, span Span) bool {
-	return int(s.changes.end-s.changes.from(revision+1)) <= changesPerKey*s.count(span)
+	changes, keys := int(s.changes.end-s.changes.from(revision+1)), s.count(span)
+	return changes <= changesPerKey*keys || span.End != "" && changes <= changesPerKey*(keys+s.countMarks(span))
+}
+
+// countMarks returns the number of marks of a span's keys.
+func (s *store) countMarks(span Span) int {
+	marks := trees.Of(s.marks)
+	first := func(matches func(key string) bool) int {
+		return sort.Search(marks.Len(), func(i int) bool {
+			mark, _ := marks.GetAt(i)
+			return matches(mark.key())
+		})
+	}
+	return max(0, first(span.endsBefore)-first(func(key string) bool { return key >= span.Key }))
 }
 
 // countAt returns the number of keys that a span had at a revision; 0 is the latest. It undoes the later creations and

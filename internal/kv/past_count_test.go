@@ -17,13 +17,13 @@ func TestCountAtARevisionEqualsItsKeys(outer *testing.T) {
 		for range rapid.IntRange(1, 60).Draw(t, "commands") {
 			switch key := keys.Draw(t, "key"); rapid.IntRange(0, 9).Draw(t, "command") {
 			case 0:
-				d.must(kv.Txn{Then: []kv.Op{{Delete: &kv.Delete{Span: kv.Prefix(key)}}}})
+				d.mustApply(kv.Txn{Then: []kv.Op{{Delete: &kv.Delete{Span: kv.Prefix(key)}}}})
 			case 1:
 				if at := d.m.Revision() / 2; at > d.m.Compacted() {
-					d.must(kv.Compact{Revision: at})
+					d.mustApply(kv.Compact{Revision: at})
 				}
 			default:
-				d.must(putOne(key, "v"))
+				d.mustApply(putTxn1(key, "v"))
 			}
 		}
 		var saved bytes.Buffer

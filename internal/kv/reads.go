@@ -33,6 +33,9 @@ func (v *View) readRange(r Range, deferred *Loads) (RangeResult, *Failure) {
 	return v.read(r, &remaining)
 }
 
+// keyValueBytes is about the size of a KeyValue. A list is allocated in advance only as far as the budget covers it.
+const keyValueBytes = 64
+
 // read executes a Range. It charges the budget for the keys that it visits and the bytes that it returns. If
 // remaining.flat is set, the read comes from the etcd or Consul front end, and skips the store's own keys.
 func (s *store) read(r Range, remaining *budget) (RangeResult, *Failure) {
@@ -83,6 +86,9 @@ func (s *store) read(r Range, remaining *budget) (RangeResult, *Failure) {
 	default:
 		for _, piece := range r.Span.pieces(remaining.flat, &spanPieces{}) {
 			res.Count += s.countAt(piece, r.Revision)
+		}
+		if n := min(res.Count, cmp.Or(r.Limit, res.Count), remaining.resultBytes/keyValueBytes); n > 1 && !r.CountOnly {
+			res.KVs = make([]KeyValue, 0, n)
 		}
 		s.walk(&r, remaining, collect)
 	}

@@ -29,7 +29,8 @@ type budget struct {
 const unlimited = math.MaxInt
 
 func newBudget(bytes, visits int, flat bool) budget {
-	return budget{resultBytes: bytes, visits: visits, loads: maxLoads, maxResultBytes: bytes, flat: flat, isQuery: visits == unlimited}
+	return budget{resultBytes: bytes, visits: visits, loads: maxLoads, maxResultBytes: bytes, flat: flat,
+		isQuery: visits == unlimited}
 }
 
 // If values are on disk, a command may load at most maxLoads bytes of them, to compare, sort, append to or keep them. A
