@@ -3,7 +3,9 @@ package flat
 import (
 	"context"
 	"sync"
+	"time"
 
+	"paxos/internal/base/sleep"
 	"paxos/internal/kv"
 	"paxos/internal/node/serve"
 	"paxos/internal/store"
@@ -43,13 +45,18 @@ func (s *Store) Renew(ctx context.Context, by store.Caller, ids []kv.LeaseID) (k
 	}
 }
 
-// renewAll sends a user's renewals until the queue is empty.
+// renewalsEvery is the least time between two commands while renewals overlap. Each command costs a sync at every
+// acceptor, so a short wait saves most of them. It is a hundredth of the shortest time to live.
+const renewalsEvery = 10 * time.Millisecond
+
+// renewAll sends a user's renewals until the queue is empty. A renewal that overlaps with no other is sent at once.
 func (s *Store) renewAll(who kv.Identity) {
 	for {
 		list, ids := s.renewals.take(who)
 		if len(list) == 0 {
 			return
 		}
+		begun := time.Now()
 		result, err := s.Do(s.Writes.Life, list[0].by, kv.Renew{IDs: ids})
 		for _, r := range list {
 			if r.err = err; err == nil {
@@ -58,7 +65,16 @@ func (s *Store) renewAll(who kv.Identity) {
 			}
 			close(r.done)
 		}
+		if len(ids) < kv.MaxRenewals/2 && (len(list) > 1 || s.renewals.hasQueued(who)) {
+			sleep.For(s.Writes.Life, renewalsEvery-time.Since(begun))
+		}
 	}
+}
+
+func (r *renewals) hasQueued(who kv.Identity) bool {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	return len(r.queues[who]) > 0
 }
 
 // take returns the renewals of the next command, and their leases. If there are none, it removes the user's entry.
