@@ -157,9 +157,10 @@ func (s *leaseService) LeaseLeases(ctx context.Context, _ *pb.LeaseLeasesRequest
 	if err != nil {
 		return nil, err
 	}
-	out := &pb.LeaseLeasesResponse{Header: s.header(a.Revision)}
-	for _, l := range a.Leases {
-		out.Leases = append(out.Leases, &pb.LeaseStatus{ID: int64(l.ID)})
+	out := &pb.LeaseLeasesResponse{Header: s.header(a.Revision), Leases: make([]*pb.LeaseStatus, len(a.Leases))}
+	statuses := make([]pb.LeaseStatus, len(a.Leases))
+	for i := range a.Leases {
+		statuses[i].ID, out.Leases[i] = int64(a.Leases[i].ID), &statuses[i]
 	}
 	return out, nil
 }

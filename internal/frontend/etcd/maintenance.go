@@ -3,14 +3,17 @@ package etcd
 import (
 	"cmp"
 	"context"
+	"time"
 
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 	"golang.org/x/sync/semaphore"
 
+	"paxos/client/api"
 	"paxos/internal/kv"
 	"paxos/internal/store"
 	"paxos/internal/store/flat"
 	"paxos/internal/store/query"
+	"paxos/paxos"
 )
 
 // minReportedSize is the smallest size of the state that is reported, in bytes. It must not be 0, because etcdctl
@@ -53,7 +56,7 @@ func (s *maintenanceService) Status(ctx context.Context, _ *pb.StatusRequest) (*
 	}
 	// For this query, a.Number is the state's size in bytes.
 	header, size := s.header(a.Revision), int64(max(a.Number, minReportedSize))
-	limits, _ := s.fetchLimits(ctx) // after an error the quota is 0, as in etcd 3.5
+	limits := s.recentLimits(ctx, a.Applied)
 	used, quota := limits.Tightest()
 	if limits.DiskBytes > 0 {
 		size = int64(max(used, minReportedSize))
@@ -78,6 +81,28 @@ func (s *maintenanceService) Status(ctx context.Context, _ *pb.StatusRequest) (*
 		out.Errors = append(out.Errors, alarm.String())
 	}
 	return out, nil
+}
+
+// fetchedLimits is a learner's report of its limits, with the time and the applied watermark at which it was fetched.
+type fetchedLimits struct {
+	api.Limits
+	at      time.Time
+	applied paxos.Slot
+}
+
+// recentLimits returns limits that are at most a second old, because fetching them costs more than the rest of Status.
+// If values are on disk, the limits include the size that Status shows, so they are also fetched after each write.
+// After an error they are zero, and so is the quota, as in etcd 3.5.
+func (s *Server) recentLimits(ctx context.Context, applied paxos.Slot) api.Limits {
+	last := s.lastLimits.Load()
+	if last != nil && time.Since(last.at) < time.Second && (last.DiskBytes == 0 || last.applied == applied) {
+		return last.Limits
+	}
+	limits, err := s.fetchLimits(ctx)
+	if err == nil && limits.StateBytes > 0 {
+		s.lastLimits.Store(&fetchedLimits{limits, time.Now(), applied})
+	}
+	return limits
 }
 
 func (s *Server) alarms() []*pb.AlarmMember {

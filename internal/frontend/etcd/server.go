@@ -12,6 +12,7 @@ import (
 	"net"
 	"net/http"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
@@ -84,6 +85,7 @@ type Server struct {
 	gatewayRequests sync.Map         // of *gatewayRequest, by id
 	codec           codec
 	meters          meters
+	lastLimits      atomic.Pointer[fetchedLimits]
 	methods         map[string]methodMeter // by path
 
 	grpcConns, httpConns *httpbase.Queue

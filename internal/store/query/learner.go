@@ -2,6 +2,7 @@ package query
 
 import (
 	"context"
+	"slices"
 
 	"paxos/internal/base/budget"
 	"paxos/internal/kv"
@@ -133,8 +134,10 @@ func (a *Answer) fill(view kv.UserView, q *Query, bytes int) (fail *kv.Failure) 
 		a.Events, a.Next, whole = view.ReadableEvents(q.Revision, page, feedBytes)
 		a.Gap, a.Succeeded = !whole, true
 	case Leases:
-		for _, id := range view.Leases() {
-			a.Leases = append(a.Leases, store.Lease{LeaseInfo: kv.LeaseInfo{ID: id}})
+		ids := view.Leases()
+		a.Leases = slices.Grow(a.Leases, len(ids))[:len(ids)]
+		for i, id := range ids {
+			a.Leases[i].ID = id
 		}
 	default:
 		fail = a.fillUsers(view, q)
