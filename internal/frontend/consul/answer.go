@@ -1,6 +1,7 @@
 package consul
 
 import (
+	"bytes"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -39,34 +40,43 @@ func textAnswer(status int, text string) answer {
 
 func jsonAnswer(v any) answer {
 	return answer{status: http.StatusOK, contentType: jsonType, body: func(w io.Writer) error {
-		return writeJSON(w, "", v)
-	}}
-}
-
-func listAnswer[T any](list []T) answer { return framedListAnswer("[", list, "]") }
-
-// framedListAnswer returns a JSON list between the texts before and after. It encodes one item at a time, so that a
-// long list is not in memory twice.
-func framedListAnswer[T any](before string, list []T, after string) answer {
-	return answer{status: http.StatusOK, contentType: jsonType, body: func(w io.Writer) error {
-		_, err := io.WriteString(w, before)
-		for i, comma := 0, ""; i < len(list) && err == nil; i, comma = i+1, "," {
-			err = writeJSON(w, comma, &list[i])
-		}
+		b, err := json.Marshal(v)
 		if err == nil {
-			_, err = io.WriteString(w, after)
+			_, err = w.Write(plaintext.JSON(b))
 		}
 		return err
 	}}
 }
 
-func writeJSON(w io.Writer, before string, v any) error {
-	b, err := json.Marshal(v)
-	if err == nil {
-		_, err = w.Write(append([]byte(before), plaintext.JSON(b)...))
-	}
-	return err
+func listAnswer[T any](list []T) answer { return framedListAnswer("[", list, "]") }
+
+// framedListAnswer returns a JSON list between the texts before and after. It encodes about listChunkBytes at a time,
+// so that a long list is not in memory twice.
+func framedListAnswer[T any](before string, list []T, after string) answer {
+	return answer{status: http.StatusOK, contentType: jsonType, body: func(w io.Writer) error {
+		chunk := bytes.NewBufferString(before)
+		encoder := json.NewEncoder(chunk)
+		for i := range list {
+			if i > 0 {
+				chunk.WriteByte(',')
+			}
+			if err := encoder.Encode(&list[i]); err != nil {
+				return err
+			}
+			if chunk.Truncate(chunk.Len() - len("\n")); chunk.Len() >= listChunkBytes {
+				if _, err := w.Write(plaintext.JSON(chunk.Bytes())); err != nil {
+					return err
+				}
+				chunk.Reset()
+			}
+		}
+		chunk.WriteString(after)
+		_, err := w.Write(plaintext.JSON(chunk.Bytes()))
+		return err
+	}}
 }
+
+const listChunkBytes = 16 << 10
 
 func (a *answer) write(w http.ResponseWriter) {
 	h := w.Header()

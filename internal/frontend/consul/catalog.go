@@ -148,19 +148,16 @@ func (c *catalogRead) nodeName() string {
 
 // list returns the nodes and instances of a state that the route's scope and the parameter node-meta select.
 func (c *catalogRead) list(found readResult) *listing {
-	keys := slices.Clip(found.responses[0].KVs) // clip, because other reads share the slice
-	for _, response := range found.responses[1:] {
-		keys = append(keys, response.KVs...)
-	}
-	table, nodeName := catalog.NewTable(keys), c.nodeName()
+	decoded, nodeName := c.decode(found), c.nodeName()
 	unwanted := func(n catalog.Node) bool {
 		return nodeName != "" && !strings.EqualFold(n.Name, nodeName) || !hasMeta(n, c.query["node-meta"])
 	}
 	l := &listing{request: c.request}
-	l.instances = slices.DeleteFunc(table.Sorted(), func(i *catalog.Instance) bool { return unwanted(i.Node) })
+	l.instances = slices.DeleteFunc(slices.Clone(decoded.instances),
+		func(i *catalog.Instance) bool { return unwanted(i.Node) })
 	if c.route.scope != namedService {
 		// The caller's node exists even without services, because agent/self names it.
-		l.nodes = slices.DeleteFunc(table.NodesWith(c.server.Catalog.NodeOf(c.peer.Address)), unwanted)
+		l.nodes = slices.DeleteFunc(decoded.table.NodesWith(c.server.Catalog.NodeOf(c.peer.Address)), unwanted)
 	}
 	return l
 }

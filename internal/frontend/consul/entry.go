@@ -1,6 +1,7 @@
 package consul
 
 import (
+	"cmp"
 	"encoding/base64"
 	"encoding/json"
 	"fmt"
@@ -109,15 +110,16 @@ func entryRanges(keys kv.Span) []kv.Op { return []kv.Op{rangeOp(keys), rangeOp(k
 
 // entriesOf joins the keys of the first response with their annotations in the second.
 func entriesOf(responses []kv.Response) (list []entry, err error) {
-	keys, annotations := responses[0].KVs, map[string]kv.KeyValue{}
-	for _, a := range responses[1].KVs {
-		_, subject, _ := kv.AnnotationOf(a.Key)
-		annotations[subject] = a
+	keys, annotations := responses[0].KVs, make(map[string]*kv.KeyValue, len(responses[1].KVs))
+	for i := range responses[1].KVs {
+		_, subject, _ := kv.AnnotationOf(responses[1].KVs[i].Key)
+		annotations[subject] = &responses[1].KVs[i]
 	}
+	var none kv.KeyValue
 	list = make([]entry, len(keys))
 	for i := range keys {
-		a := annotations[keys[i].Key]
-		if list[i], err = entryOf(kv.FlatName(keys[i].Key), &keys[i], &a); err != nil {
+		a := cmp.Or(annotations[keys[i].Key], &none)
+		if list[i], err = entryOf(kv.FlatName(keys[i].Key), &keys[i], a); err != nil {
 			return nil, err
 		}
 	}

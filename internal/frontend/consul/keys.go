@@ -4,7 +4,7 @@ import (
 	"cmp"
 	"context"
 	"net/http"
-	"slices"
+	"sort"
 	"strings"
 
 	"paxos/internal/base/budget"
@@ -66,14 +66,16 @@ func (s *Server) getNames(ctx context.Context, r *request) (answer, error) {
 		return answer{}, err
 	}
 	separator := cmp.Or(r.query.Get("separator"), r.query.Get("seperator")) // Consul accepts both spellings
-	names := make([]string, len(found.responses[0].KVs))
-	for i, key := range found.responses[0].KVs {
-		names[i] = kv.FlatName(key.Key)
-		if at := strings.Index(names[i][len(r.name):], separator); at >= 0 && separator != "" {
-			names[i] = names[i][:len(r.name)+at+len(separator)]
+	var names []string
+	for keys := found.responses[0].KVs; len(keys) > 0; {
+		name, covered := kv.FlatName(keys[0].Key), 1
+		if at := strings.Index(name[len(r.name):], separator); at >= 0 && separator != "" {
+			name = name[:len(r.name)+at+len(separator)]
+			covered = sort.Search(len(keys), func(i int) bool { return !strings.HasPrefix(kv.FlatName(keys[i].Key), name) })
 		}
+		names, keys = append(names, name), keys[covered:]
 	}
-	a := listAnswer(slices.Compact(names))
+	a := listAnswer(names)
 	if len(names) == 0 && r.name != "" {
 		a = answer{status: http.StatusNotFound}
 	}

@@ -66,27 +66,32 @@ func (l *listing) health() answer {
 	}), toHealthJSON))
 }
 
-func (l *listing) checks() (list []checkJSON) {
+// checks returns the checks that the filter selects, and that have a status; "" stands for any.
+func (l *listing) checks(status string) (list []checkJSON) {
+	add := func(checks []checkJSON) {
+		for _, c := range checks {
+			if (l.filter == nil || l.matches(c)) && (status == "" || c.Status == status) {
+				list = append(list, c)
+			}
+		}
+	}
 	for _, n := range l.nodes {
-		list = append(list, nodeChecksJSON(n)...)
+		add(nodeChecksJSON(n))
 	}
 	for _, i := range l.instances {
-		list = append(list, instanceChecksJSON(i)...)
+		add(instanceChecksJSON(i))
 	}
-	list = slices.DeleteFunc(list, func(c checkJSON) bool { return l.filter != nil && !l.matches(c) })
 	slices.SortFunc(list, compareChecks)
 	return list
 }
 
-func (l *listing) checkList() answer { return listAnswer(l.checks()) }
+func (l *listing) checkList() answer { return listAnswer(l.checks("")) }
 
 func (l *listing) checkMap() answer {
-	return jsonAnswer(byID(l.checks(), func(c checkJSON) string { return c.CheckID }))
+	return jsonAnswer(byID(l.checks(""), func(c checkJSON) string { return c.CheckID }))
 }
 
-func (l *listing) checksInState() []checkJSON {
-	return slices.DeleteFunc(l.checks(), func(c checkJSON) bool { return c.Status != l.name })
-}
+func (l *listing) checksInState() []checkJSON { return l.checks(l.name) }
 
 func (l *listing) stateList() answer { return listAnswer(l.checksInState()) }
 

@@ -12,6 +12,7 @@ import (
 	"net/http"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"paxos/internal/base/metrics"
@@ -43,6 +44,8 @@ type Server struct {
 	conns    *httpbase.Queue
 	serveCtx context.Context // ends when Shutdown begins
 	stop     context.CancelFunc
+
+	lastCatalog atomic.Pointer[decodedCatalog]
 }
 
 // A handler returns the answer to a request. It may be called again after the store has refused the caller's login.
