@@ -101,7 +101,7 @@ func readRefusal(frame []byte) (*Problem, error) {
 }
 
 func (r *keyRead) decode(frame []byte, got *Got) error {
-	f, err := wire.ReadFound(frame)
+	f, err := wire.DecodeFound(frame)
 	if err != nil {
 		return err
 	}

@@ -33,8 +33,8 @@ func AppendFound(b []byte, f *Found) []byte {
 	return endFrame(append(b, f.Value...), start)
 }
 
-// ReadFound reads what follows the kind.
-func ReadFound(b []byte) (f Found, err error) {
+// DecodeFound reads what follows the kind.
+func DecodeFound(b []byte) (f Found, err error) {
 	r := codec.NewReader(b)
 	f.ID, f.Revision, f.Applied = r.Uint("id"), r.Uint("revision"), paxos.Slot(r.Uint("applied"))
 	f.Age, f.Learner = int64(r.Int("age"))-1, paxos.NodeID(r.Bytes("learner"))

@@ -239,11 +239,11 @@ func checkCanonical(t *testing.T, kind wire.Kind, content, frame []byte) {
 		}
 		encoded = wire.AppendAnswer(nil, a)
 	case wire.KindFound:
-		f, err := wire.ReadFound(content)
+		f, err := wire.DecodeFound(content)
 		if err != nil {
 			return
 		}
-		again = wire.AppendFound(nil, &f)
+		encoded = wire.AppendFound(nil, &f)
 	default:
 		return
 	}

@@ -100,7 +100,7 @@ func TestGetsOfAnEndedStreamFreeTheirBudget(t *testing.T) {
 
 func TestGetOnAStreamIsCheckedAndAudited(t *testing.T) {
 	file := filepath.Join(t.TempDir(), "audit")
-	g := newGuardedCluster(t, "--audit-log", file)
+	g := newAuthCluster(t, "--audit-log", file)
 	g.mustRequest(t, "PUT /auth/roles/writer/permissions", `{"key":"k","prefix":true,"access":"readwrite"}`)
 	program, err := client.New([]string{g.client.url}, client.WithTLS(g.authority.Client()),
 		client.WithUser("writer", password))
