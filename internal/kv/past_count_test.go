@@ -23,7 +23,7 @@ func TestCountAtARevisionEqualsItsKeys(outer *testing.T) {
 					d.mustApply(kv.Compact{Revision: at})
 				}
 			default:
-				d.mustApply(putTxn1(key, "v"))
+				d.mustApply(singlePut(key, "v"))
 			}
 		}
 		var saved bytes.Buffer
