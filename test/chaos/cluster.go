@@ -40,6 +40,10 @@ type cluster struct {
 
 	mu    sync.Mutex
 	nodes []*node // the nodes in service; the slice is replaced, never modified
+	// streaming has the Go clients that users share for reads, by the URL of their client service.
+	streaming map[string]*client.Client
+
+	reads atomic.Int64 // at client services; every second one uses a Go client
 
 	tls           bool
 	membersChange bool         // the members change during the run
@@ -108,6 +112,9 @@ func newCluster(o Options, dir string, r *report) (*cluster, error) {
 
 // close stops and removes everything, even if the setup was incomplete.
 func (c *cluster) close() error {
+	for _, shared := range c.streaming {
+		shared.Close()
+	}
 	var errs []error
 	if c.second != nil {
 		errs = append(errs, c.second.close())

@@ -132,25 +132,71 @@ var asJSON = http.Header{"Accept": {"application/json"}}
 // read reads a key linearizably, and records the outcome. The value is "" if the key does not exist, or if there was no
 // answer.
 func (u *user) read(node *node, key string) (string, bool) {
+	get := u.getByRequest
+	if node.Role == paxos.ClientRole && u.reads.Add(1)%2 == 0 {
+		get = u.getOnStream
+	}
 	call := u.rec.now()
-	a := u.send(node, http.MethodGet, u.rec.path(key, "1s"), "", asJSON)
-	out := opOutput{outcome: a.outcome}
-	var got client.Got
-	switch {
-	case u.decodeOK(a, &got):
+	got, result := get(node, key)
+	out := opOutput{outcome: result}
+	if got != nil {
 		out.value = joinItems(got.Text())
 		u.rec.recordRevision(key, out.value, got.Mod)
 		u.rec.count("answered by " + string(got.Learner))
 		if got.Consistency != "linearizable" {
 			u.report.Errorf("a read of %q was answered with consistency %q", key, got.Consistency)
 		}
-	case a.problem.Kind() == "no-such-key":
-		out.outcome = acknowledged
-	case a.outcome != refused:
-		out.outcome = unknown
 	}
 	u.rec.record(u.id, call, opInput{key: key, kind: "read"}, out)
 	return out.value, out.outcome == acknowledged
+}
+
+// getByRequest reads a key by GET /kv. The key is nil if it does not exist, or if there was no answer.
+func (u *user) getByRequest(node *node, key string) (*client.Got, outcome) {
+	a := u.send(node, http.MethodGet, u.rec.path(key, "1s"), "", asJSON)
+	var got client.Got
+	switch {
+	case u.decodeOK(a, &got):
+		return &got, acknowledged
+	case a.problem.Kind() == "no-such-key":
+		return nil, acknowledged
+	case a.outcome == refused:
+		return nil, refused
+	}
+	return nil, unknown
+}
+
+// getOnStream is like getByRequest, but uses the Go client. All users share one client for each client service, so
+// their reads travel together on its stream.
+func (u *user) getOnStream(node *node, key string) (*client.Got, outcome) {
+	ctx, cancel := context.WithTimeout(context.Background(), time.Second)
+	defer cancel()
+	shared, err := u.streamingClient(node.url(""))
+	if err != nil {
+		u.report.Errorf("%v", err)
+		return nil, refused
+	}
+	switch got, err := shared.Get(ctx, u.rec.keyPrefix+key); {
+	case err == nil:
+		u.rec.count("read by the Go client")
+		return &got, acknowledged
+	case errors.Is(err, client.ErrNotFound):
+		return nil, acknowledged
+	}
+	return nil, unknown
+}
+
+func (c *cluster) streamingClient(url string) (_ *client.Client, err error) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if c.streaming == nil {
+		c.streaming = map[string]*client.Client{}
+	}
+	if c.streaming[url] == nil {
+		c.streaming[url], err = client.New([]string{url}, client.WithAuthorization(c.authorization),
+			client.WithHTTPClient(&http.Client{Transport: c.http.Transport}))
+	}
+	return c.streaming[url], err
 }
 
 // write sends a write to a client service once, and records the outcome.
