@@ -6,8 +6,11 @@ import (
 	"paxos/paxos"
 )
 
-// Restore replays one journal record. Call it in the order in which the records were written.
-// It returns an error if no acceptor could have written that sequence.
+// Restore replays one journal record. Call it in the order in which the records were written. It returns an error if no
+// acceptor could have written that sequence.
+//
+// Restore also counts the records ever written, in a.position. Truncation deletes records, so a FloorRecord restates
+// that count, except in the old format, where its Position is 0.
 func (a *Acceptor) Restore(rec paxos.Record) error {
 	v := &a.voter
 	switch rec := rec.(type) {

@@ -66,7 +66,8 @@ func (c *Client) Range(ctx context.Context, span KeySpan, opts ...ReadOption) it
 // defaultPageSize is the services' default.
 const defaultPageSize = 1000
 
-// nextLimit returns the limit of the next page when left keys are still wanted, or 0 for the default.
+// nextLimit returns the Limit for the request of the next page, when left keys are still wanted. It returns 0, for the
+// default page size, if there is no total limit, or if no PageSize is set and more than one default page is left.
 func (r readSettings) nextLimit(left int) int {
 	if r.limit == 0 || left > defaultPageSize && r.page == 0 {
 		return 0

@@ -9,6 +9,8 @@ import "paxos/paxos"
 // After old copies of disks were put back, nodes may have different logs. So slots are taken only from a node whose
 // history is trusted. A history identifies a log: it lists which leader wrote which run of slots (see vouching).
 
+// tickCatchUp counts a tick, and pulls if a pull is due. While the next slot is known to exist but is not applied, it
+// also asks the proposers to finish it, once every FinishTicks.
 func (l *Learner) tickCatchUp() {
 	l.catchUp.tick(l.highestSeen >= l.next)
 	l.tickValue()
@@ -21,7 +23,8 @@ func (l *Learner) tickCatchUp() {
 	}
 }
 
-// pull requests the slots from l.next on, unless they are on their way.
+// pull requests the slots from l.next on, unless they are on their way. It alternates between asking another learner
+// for entries, and asking all acceptors for votes.
 func (l *Learner) pull() {
 	if l.awaitsPage() || l.isFetching() {
 		return
@@ -58,7 +61,8 @@ func (l *Learner) isFetching() bool {
 		l.saver.AwaitsKeeper()
 }
 
-// requestPage asks a learner or an acceptor for the values from l.next on.
+// requestPage asks a learner or an acceptor for the values from l.next on. It sets page.chosen if it knows that slot
+// l.next is chosen, which is so when an acceptor is asked for that slot's missing value.
 func (l *Learner) requestPage(id paxos.NodeID) {
 	c := &l.catchUp
 	if c.page = c.newRequest(id, l.next, l.tick); l.isLearner(id) {
@@ -75,9 +79,10 @@ func (l *Learner) requestVotes(id paxos.NodeID, first paxos.Slot) {
 	l.send(id, paxos.CatchUp{First: first, Digests: true})
 }
 
-// requestFinish asks the proposers to get a value chosen in every slot from l.next to l.highestSeen. That sends chosen
-// values to all acceptors again. So while pulls may still deliver those values, it sends an empty range, which asks the
-// proposers to fill only the unused slots below its end.
+// requestFinish asks the proposers to get a value chosen in every slot from l.next to l.highestSeen. To do so, the
+// leader sends values that are already chosen to all acceptors again, which is costly. So while pulls may still deliver
+// those values, requestFinish sends an empty range, which asks the proposers to fill only the unused slots below its
+// end.
 func (l *Learner) requestFinish() {
 	if l.isFetching() {
 		return
@@ -90,7 +95,10 @@ func (l *Learner) requestFinish() {
 	l.emit(paxos.Event{Kind: paxos.EventFinish, Slot: l.next, Count: int(l.highestSeen + 1 - l.next)})
 }
 
-// handleVoted counts a page of one acceptor's votes. Only a quorum of votes makes a value chosen.
+// handleVoted counts a page of one acceptor's votes. Only a quorum of votes makes a value chosen. It ignores a late or
+// duplicate page, unless the page has a value that was asked for, or may come from an acceptor's second disk. After a
+// page that was expected, it fetches a snapshot if the acceptor has truncated the next slot, or else asks for any
+// further votes.
 func (l *Learner) handleVoted(from paxos.NodeID, m paxos.Voted) {
 	c, disk := l.known.Configuration, paxos.StoreOf{Acceptor: from, Store: m.Store}
 	if !l.checkVoter(from, m.Store, m.Life) || !l.trustsHistory(l.vouching.histories[disk]) {

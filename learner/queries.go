@@ -19,6 +19,8 @@ import (
 // HasWaitingReads reports whether a read waits. Its timeout is counted in ticks, which must then come on time.
 func (l *Learner) HasWaitingReads() bool { return l.reads.waiting() > 0 }
 
+// handleAskRead allows a read at once if the state is as fresh as the read demands. Otherwise the read is queued for
+// the next query.
 func (l *Learner) handleAskRead(from paxos.NodeID, m paxos.AskRead) {
 	if l.reads.admit(from, m, l.tick) {
 		l.send(from, paxos.ReadIs{Ready: true, Since: l.reads.freshAt})

@@ -26,7 +26,8 @@ func newFlowControl(cfg Config) flowControl {
 }
 
 // room returns how many more bytes the links to a write quorum can take. Commands beyond that stay in the queue, where
-// they are served fairly. A slower acceptor falls behind, and delays nobody.
+// they are served fairly. A slower acceptor falls behind, and delays nobody. isSkipped selects the disks that get no
+// Accept, and so count as having no room.
 func (f *flowControl) room(voters *paxos.Configuration, isSkipped func(paxos.StoreOf) bool) int {
 	rooms := make([]int, 0, 8)
 	for _, disk := range voters.Disks {
@@ -40,7 +41,8 @@ func (f *flowControl) room(voters *paxos.Configuration, isSkipped func(paxos.Sto
 	return rooms[len(rooms)-int(voters.Write)]
 }
 
-// newRequests records an Accept that is sent now, in the order of the voters.
+// newRequests returns, for each of the voters' disks in order, the record of an Accept that is sent now. The record is
+// zero for a skipped disk.
 func (f *flowControl) newRequests(voters *paxos.Configuration, isSkipped func(paxos.StoreOf) bool,
 	now int) []paxos.Request {
 	requests := make([]paxos.Request, len(voters.Disks))
@@ -54,7 +56,8 @@ func (f *flowControl) newRequests(voters *paxos.Configuration, isSkipped func(pa
 
 func (f *flowControl) noteRefusal(id paxos.NodeID, now int) { f.refused[id] = now }
 
-// awaitsAnswer reports whether an acceptor's answer is still under way, so that the request need not be resent.
+// awaitsAnswer reports whether an acceptor's answer is still under way, so that the request need not be resent. A Nack
+// since the request counts as its answer.
 func (f *flowControl) awaitsAnswer(r paxos.Request, now int) bool {
 	at, refused := f.refused[r.To]
 	return (!refused || at < r.Tick) && f.links.Expects(r, now)
@@ -65,7 +68,8 @@ func (f *flowControl) isArriving(r paxos.Request, now int) bool {
 	return f.awaitsAnswer(r, now) && f.links.To(r.To).IsBusy()
 }
 
-// isSlowButReachable reports whether our messages reach an acceptor that has not answered since the given tick.
+// isSlowButReachable reports whether our messages reach an acceptor that has not answered since the given tick. It
+// reports false once the acceptor has sent a Nack, or lagTimeouts election timeouts have passed.
 func (f *flowControl) isSlowButReachable(id paxos.NodeID, since, now int) bool {
 	return now-since < lagTimeouts*f.timeout && f.refused[id] < since && f.links.To(id).LagsWithin(f.timeout)
 }

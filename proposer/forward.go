@@ -5,10 +5,9 @@ import "paxos/paxos"
 // forwarder keeps a route to the leader. A proposer that does not lead forwards the commands of client services that
 // have no shorter route (docs/design/protocol.md, Broken links).
 //
-// An attempt is one numbered Propose of a client service. A refusal is still true when it reaches the client service,
-// because there is only one copy of an attempt. Each proposer handles an attempt at most once (see attempts), and
-// either refuses it, queues it, or forwards it to one other proposer. For the same reason an attempt cannot travel in a
-// circle.
+// An attempt is one numbered Propose of a client service. There is only ever one copy of an attempt: each proposer
+// handles it at most once (see attempts), and either refuses it, queues it, or forwards it to one other proposer. So a
+// refusal proves that no proposer has queued that attempt, and an attempt cannot travel in a circle.
 type forwarder struct {
 	proposers  []paxos.NodeID // found by gossip
 	routes     paxos.Routes
@@ -63,7 +62,7 @@ func (p *Proposer) handleLocate(from paxos.NodeID) {
 }
 
 // nextHop returns the route on which to forward a sender's message, and whether there is one. A route does not count
-// once a quorum misses the leader.
+// once a quorum of acceptors no longer hears from the leader.
 func (p *Proposer) nextHop(sender paxos.NodeID) (paxos.RouteReply, bool) {
 	next, ok := p.forwarder.routeFor(sender)
 	return next, ok && p.phase == Following && p.stopping == nil && !p.MissesLeader()

@@ -41,6 +41,8 @@ func newAcceptor(id paxos.NodeID) *acceptor {
 	return a
 }
 
+// endTurn forgets the earlier moments of the turn, so that the next turn starts from the current state. If the acceptor
+// has reported that it is blank or mute, that takes effect now, unless the turn also wrote a new identity.
 func (a *acceptor) endTurn() {
 	for _, prop := range a.turnVotes {
 		prop.turnVoters &^= a.bit
@@ -54,6 +56,7 @@ func (a *acceptor) endTurn() {
 	a.floorBefore, a.highestBefore = a.floor, a.highest
 }
 
+// recordPromise raises the durable promise to b, if b is higher.
 func (a *acceptor) recordPromise(b paxos.Ballot) {
 	if a.promise.Less(b) {
 		a.promise = b
@@ -119,6 +122,8 @@ func (j *Judge) checkHistoryRecord(p *process, h *paxos.History) {
 	}
 }
 
+// checkWrittenVote checks and records one written vote. Its slot must not be truncated, and a Live judge must have seen
+// a leader propose its value.
 func (j *Judge) checkWrittenVote(p *process, a *acceptor, ballot paxos.Ballot, v *paxos.Proposal) {
 	if v.Slot < a.floor {
 		j.addObjection(BelowFloor, p, v.Slot, "accepts below its floor %d", a.floor)
@@ -160,7 +165,8 @@ func (j *Judge) Found(node paxos.NodeID, process uint64, id paxos.Identity, reco
 	j.checkJournal(p, p.disk, records)
 }
 
-// checkJournal compares a journal with everything that its acceptor has written.
+// checkJournal compares the records found at a start with everything that the acceptor has written: the promise, the
+// floor and each vote must still be there. It then adopts the journal as the acceptor's durable state.
 func (j *Judge) checkJournal(p *process, a *acceptor, records []paxos.Record) {
 	var promise paxos.Ballot
 	floor := paxos.Slot(1)

@@ -16,8 +16,8 @@ type page struct {
 	promised paxos.Ballot
 }
 
-// checkPage checks that j.pageVotes holds exactly the acceptor's written votes in the page's range, each with its
-// highest ballot (vote-lost).
+// checkPage checks the votes of a page, which the caller has put into j.pageVotes. They must be exactly the acceptor's
+// written votes in the page's range, each with its highest ballot (rule vote-lost).
 func (j *Judge) checkPage(p *process, a *acceptor, pg page) {
 	j.counts.Pages++
 	end := pg.next

@@ -17,7 +17,7 @@ import (
 //	locks/ REST      locks.\xff\x01 REST
 //	none             locks/ …             the store's own
 //	\x00\xff REST    \x00\xff\x00 REST
-//	none             \x00\xff\x02 …       annotations, where only a right to all keys reaches
+//	none             \x00\xff\x02 …       annotations; only a right to all keys covers this range
 //
 // So names and keys have the same order. None of these keys is UTF-8, so no cluster of version 1 has them.
 
@@ -145,7 +145,7 @@ const MaxSplitSpans = 2*len(reservedAreas) + 1
 
 // Flat is a transaction of a front end with a flat space of names. Its keys and spans are those of FlatKey and
 // FlatSpan, or of an Annotation. A span leaves out hidden keys, unless it begins with one. Its ranges may have a Sort
-// and a Filter, and it may read MaxFlatResult.
+// and a Filter, and it may read up to MaxFlatResult bytes.
 type Flat struct{ Txn }
 
 // DecodeFlat is the inverse of Encode for a Flat. Its error wraps ErrFormat.

@@ -91,8 +91,8 @@ func (t *leaseTable) detach(id LeaseID, key string) {
 	}
 }
 
-// dropEmptyLeases ends the leases in maybeEmpty that have no key. That must wait for the end of the command, because an
-// undo may attach the keys again.
+// dropEmptyLeases ends the leases in maybeEmpty that have no key. That must wait for the end of the command, because a
+// command that fails is reverted (store.undo), which attaches the keys again.
 func (t *leaseTable) dropEmptyLeases() {
 	if t.maybeEmpty == nil {
 		return // a failed read gets here too, and must not write to the view that it shares
@@ -182,8 +182,9 @@ func (v *View) keepAlive(id LeaseID) (*lease, *Failure) {
 	return &renewed, nil
 }
 
-// renew renews the leases that exist and that the command's user may use. In each response, Count is the TTL in
-// seconds, and More says that the user may not renew the lease.
+// renew renews the leases that exist and that the command's user may use. It returns one Response for each id, and
+// reuses two of its fields: Count is the TTL in seconds, or 0 if the lease was not renewed, and More says that the user
+// may not renew the lease.
 func (m *Machine) renew(r Renew) Result {
 	res := Result{Responses: make([]Response, len(r.IDs))}
 	for i, id := range r.IDs {

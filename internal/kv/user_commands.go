@@ -47,12 +47,13 @@ type RevokePermission struct {
 	Span
 }
 
-// userCommand is a command that changes users.
+// userCommand is a command that changes users. op returns its operation code, put appends its encoded operands, check
+// validates them, and change applies the command.
 type userCommand interface {
 	op() byte
 	put(b []byte) []byte
 	check() error
-	change(*Users) *Failure // is called with a copy
+	change(*Users) *Failure // is given a copy of the users, which it may modify
 }
 
 func (c EnableUsers) op() byte      { return opEnableUsers }
@@ -107,7 +108,7 @@ func withoutHash(command any, body []byte) []byte {
 		return Encode(ChangePassword{Name: c.Name})
 	case EnableUsers:
 		return Encode(EnableUsers{})
-	case keepRootLogin: // the command may be sent again through a client service with TLS
+	case keepRootLogin: // only a client service without TLS adds this wrapper; a retry may lack it
 		return withoutHash(c.userCommand, Encode(c.userCommand))
 	}
 	return body

@@ -52,7 +52,8 @@ func (v *View) Time() paxos.LogTime { return v.log.Time() }
 // Version returns the cluster's version, which decides the formats that may be used.
 func (v *View) Version() paxos.Number { return v.log.Version() }
 
-// IsComparable is like rsm.State.IsComparable.
+// IsComparable reports whether every learner has this same state after its slot, whatever its options are, so that
+// learners may compare their states. See rsm.State.IsComparable.
 func (v *View) IsComparable() bool { return v.log.IsComparable() }
 
 // StoredBytes returns about the size of the keys and their history in a snapshot.

@@ -6,6 +6,9 @@ import (
 )
 
 // Run drives the loop. It returns nil when ctx ends, or an error if a write or sync fails or an invariant is broken.
+//
+// To save CPU, the clock of an idle loop rests: it fires only every Options.RestTicks ticks, and the loop then runs the
+// ticks that it has missed.
 func (l *Loop) Run(ctx context.Context) error {
 	defer l.stop()
 	clock := newRestingClock(l.opts.Tick, max(1, l.opts.RestTicks))

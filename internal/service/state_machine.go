@@ -24,7 +24,8 @@ type storeMachine struct {
 	log     *logrus.Entry
 	history kv.History // how much history to keep
 	values  string     // --values: whether to keep the values in memory or on disk
-	// limit tracks the size of the state against its limits. rights records the revision of the users on disk.
+	// limit tracks the size of the state against its limits. rights is the file that records the newest applied
+	// revision of the users.
 	limit  stateLimit
 	rights rightsFile
 	budget *budget.Budget // nil until the node starts
@@ -35,7 +36,7 @@ type storeMachine struct {
 
 	volume           atomic.Pointer[string] // the volume's id (wal.Space.Volume)
 	learnersOnVolume atomic.Int64           // other learners on that volume
-	// storedAtStart is the size of the state when fitVolume first saw it.
+	// storedAtStart is the size of the state when fitVolume, which fits the state's limit to the volume, first saw it.
 	storedAtStart int64
 
 	free      int64  // free bytes of the volume, as fitVolume last saw them

@@ -17,7 +17,7 @@ import (
 type machine struct {
 	hosts             []*host
 	acceptor, learner *host
-	lives             *paxos.Lives // the acceptor lives that its nodes have heard of since the machine started
+	lives             *paxos.Lives // what its nodes have heard since it started; see recordLife
 	full              bool         // its learner reports a state that is over the limit
 }
 
@@ -147,7 +147,8 @@ var machineFaults = [...]struct {
 	{"machines that lost their disks", []FaultKind{EmptyDisk}},
 }
 
-// countMachineFaults fills in MachineFaults at the end of one world.
+// countMachineFaults fills in MachineFaults at the end of one world. c.SeedsWithMachines is then 1 if the world has
+// machines, and 0 otherwise.
 func (c *Counts) countMachineFaults() {
 	for i, f := range machineFaults {
 		for _, kind := range f.kinds {
@@ -170,7 +171,8 @@ func (c *Counts) machineCounts() map[string]int64 {
 }
 
 // recordLife is called for each message that a node of a machine receives (node.Options.Admit). Like
-// transport.LifeStore.Hear, it records the life in a message from an acceptor that the configuration lists.
+// transport.LifeStore.Hear, it records the life in a message from an acceptor that the configuration lists. A life is
+// the acceptor's count of its starts and records, by which others notice that its disk was rolled back.
 func (p *process) recordLife(e paxos.Envelope) error {
 	store, life := paxos.LifeIn(e.Message)
 	if c := p.loop.Configuration(); c != nil && c.Lists(paxos.StoreOf{Acceptor: e.From, Store: store}) {

@@ -11,7 +11,8 @@ import (
 	"paxos/paxos"
 )
 
-// Scenario holds everything that a run depends on. Times are in simulated microseconds, unless their names say ticks.
+// Scenario holds everything that a run of the simulator, a World, depends on. Times are in simulated microseconds,
+// unless their names say ticks. A run has two phases: see Safety and Healing.
 type Scenario struct {
 	Seed uint64 `json:"seed"`
 
@@ -32,12 +33,13 @@ type Scenario struct {
 	SegmentBytes   int64  `json:"segment_bytes"`
 	ChunkBytes     int    `json:"chunk_bytes"` // of snapshots
 	LogBytes       int    `json:"log_bytes"`   // of the log that learners keep for others
-	// InterimTicks is how long a learner leaves an applied slot unsaved; 0 is longer than a world lasts.
+	// InterimTicks is how long a learner leaves an applied slot unsaved. 0 stands for a time that is longer than the
+	// run.
 	InterimTicks int `json:"interim_ticks,omitempty"`
 	// DiskLimit is the journal size above which an acceptor accepts only commands that free space. It applies in the
 	// first phase. 0 means no limit.
 	DiskLimit int64 `json:"disk_limit,omitempty"`
-	// Bulk is how much padding a value has, besides its unique text.
+	// Bulk is how many bytes of padding a value has, besides its unique text.
 	Bulk int `json:"bulk"`
 
 	Network Network `json:"network"`
@@ -105,7 +107,8 @@ const (
 	million    = 1_000_000
 )
 
-// drawNodes returns a random scenario of single nodes whose members never change. The other variants build on it.
+// drawNodes returns a random scenario with separate nodes, not machines, whose members never change. The other kinds of
+// scenarios build on it.
 func drawNodes(seed uint64) Scenario {
 	d := rand.New(rand.NewPCG(seed, 0x5ca1ab1e))
 	s := Scenario{
@@ -140,7 +143,7 @@ func drawNodes(seed uint64) Scenario {
 	}
 	s.drawDeafLearners()
 	s.drawDiskLimit()
-	if s.DiskLimit == 0 { // a small disk has no room for such values
+	if s.DiskLimit == 0 { // a small disk has no room for the enlarged values
 		s.Bulk *= checksumFactor
 	}
 	s.drawBandwidth()

@@ -31,8 +31,9 @@ type World struct {
 	hints       []closedPortHint
 	freePackets []int32 // unused indexes of packets
 
-	hosts        []*host
-	machines     []*machine
+	hosts    []*host
+	machines []*machine
+	// diskBits gives each disk its bit in sets of disks.
 	diskBits     map[paxos.StoreOf]uint64
 	membership   membership
 	byID         map[paxos.NodeID][]*host
@@ -75,9 +76,12 @@ type link struct {
 	cuts int   // number of active faults that block the link
 	slow int64 // maximum extra delay of each message
 
-	losses                 int64
-	silentSince            int64 // when a cut lost its first message; 0 once a message has passed
-	freeAt, congestedUntil int64 // when all values, and the last queued value, have left
+	// losses counts the messages that the link has lost.
+	losses      int64
+	silentSince int64 // when a cut lost its first message; 0 once a message has passed
+	// freeAt is when the link will have sent all queued values. congestedUntil is the same for the last value that
+	// needed more than a tick to leave.
+	freeAt, congestedUntil int64
 }
 
 // newWorld makes the hosts, all with empty disks, and schedules the faults.
@@ -259,7 +263,8 @@ func (w *World) runDiscovery() {
 	}
 }
 
-// allMembers reports whether every acceptor runs, and is a member.
+// allMembers reports whether every initial acceptor runs, and is a member. Once a configuration is in the log, it is
+// enough that none of them is still forming.
 func (w *World) allMembers() bool {
 	changed := w.members().Configuration != nil // then the first acceptors may be down, or have left
 	for _, h := range w.hosts[:w.scenario.Acceptors] {
@@ -304,7 +309,8 @@ func (w *World) sendDirectory(p *process) {
 	w.enqueue(p, paxos.Envelope{To: p.host.id, Message: m})
 }
 
-// userOf returns the user to whom an answer is addressed. Other local senders need no answer.
+// userOf reports whether id is a local address, and returns the user whose number is in it. For another local sender,
+// which needs no answer, it returns a placeholder with the number -1.
 func (w *World) userOf(id paxos.NodeID) (*user, bool) {
 	if !strings.HasPrefix(string(id), paxos.LocalPrefix) {
 		return nil, false

@@ -110,6 +110,8 @@ type loopRequest struct {
 
 var loopRequestPool = sync.Pool{New: func() any { return new(loopRequest) }}
 
+// newLoopRequest returns the message that submits list as one command, and the callback for the loop's answer. Several
+// submissions become a bundle.
 func (b *batcher) newLoopRequest(list []Submission) (paxos.Submit, func(paxos.Envelope, error)) {
 	q := loopRequestPool.Get().(*loopRequest)
 	if q.onAnswer == nil {
@@ -144,7 +146,9 @@ func withUser(who kv.Identity, body []byte) []byte {
 	return kv.AppendAs(make([]byte, 0, len(who.User)+len(body)+16), who, body)
 }
 
-// answer passes the loop's answer to the receivers, and returns q to the pool.
+// answer passes the loop's answer to the receivers, and returns q to the pool. If a bundle was applied, each receiver
+// gets the outcome of its own part. Otherwise all receivers get the same answer. The name of the command's user, with
+// which the state machine may prefix a result, is removed (kv.SplitOwner).
 func (q *loopRequest) answer(e paxos.Envelope, err error) {
 	q.batcher.CountUnanswered(-len(q.receivers))
 	settled, _ := e.Message.(paxos.Settled)

@@ -27,10 +27,11 @@ type Lookup struct {
 	request  paxos.AskRead
 	reply    paxos.ReadIs
 	err      error
-	behind   string
-	took     time.Duration
-	view     *kv.View // set if Keys is nil
-	denied   error    // why the caller may read nothing
+	// behind says why the learner's state must not serve reads, or is "".
+	behind string
+	took   time.Duration
+	view   *kv.View // set if Keys is nil
+	denied error    // why the caller may read nothing
 }
 
 // KeyRead is a read of one key.

@@ -84,7 +84,8 @@ func (r *Reader) Key(ctx context.Context, read Read, key string, t *budget.Ticke
 	return *k, l.Source, LostError(err)
 }
 
-// Find is like Key for many keys of one state, but loads no value. After an error, the loop may still write to keys.
+// Find is like Key for many keys of one state, but loads no value. It stores the results in keys. After an error the
+// caller must not touch keys, because the loop may still write to that slice.
 func (r *Reader) Find(ctx context.Context, read Read, keys []KeyRead) (Source, error) {
 	l, err := r.lookUp(ctx, read, keys)
 	return l.Source, err
@@ -108,6 +109,7 @@ func RestoreCommand(key string) string {
 	return "paxosctl restore --exact --prefix " + human.Quote(key) + " SOURCE..."
 }
 
+// lookUp runs a Lookup of keys, or of the whole state if keys is nil, and waits for its result.
 func (r *Reader) lookUp(ctx context.Context, read Read, keys []KeyRead) (Lookup, error) {
 	read.Timeout, read.Consistency = r.Timeout(read.Timeout), cmp.Or(read.Consistency, Linearizable)
 	if read.Consistency == Session && read.Seen != 0 {

@@ -97,7 +97,8 @@ func (n *nemesis) planFaults(kinds []string) (plan []plannedFault) {
 	return plan
 }
 
-// run runs the phases of all kinds in random order, at least once and until enough returns true.
+// run runs a phase for each kind of fault, and with more than two kinds one phase that mixes them, in random order. It
+// runs each phase at least once, and repeats them until enough returns true.
 func (n *nemesis) run(ctx context.Context, kinds []string, length time.Duration, enough func() bool) error {
 	phases := slices.Clone(kinds)
 	if len(kinds) > 2 && slices.ContainsFunc(kinds,
@@ -136,7 +137,9 @@ func (n *nemesis) phaseCondition(length time.Duration) func() bool {
 	}
 }
 
-// phase injects faults of one kind, or of all kinds, for some seconds.
+// phase injects faults of one kind, or of all kinds, for about length. The kinds "address", "directory", "list" and
+// "signal" are an operator's mistakes (see mistakes.go). phase reports an error if too few reads or writes succeeded
+// meanwhile.
 func (n *nemesis) phase(ctx context.Context, name string, kinds []string, length time.Duration) error {
 	if err := n.moveValues(ctx, name); err != nil {
 		return err
@@ -172,7 +175,8 @@ func (n *nemesis) phase(ctx context.Context, name string, kinds []string, length
 	return err
 }
 
-// injectFaults injects faults of these kinds for a while, and then repairs them all.
+// injectFaults injects faults of these kinds for a while, and then repairs them all. With a single kind, it goes on
+// until each variant has been injected once, within the limit of maxPhaseFactor.
 func (n *nemesis) injectFaults(ctx context.Context, kinds []string, length time.Duration) error {
 	ticker := time.NewTicker(20 * time.Millisecond)
 	defer ticker.Stop()

@@ -66,6 +66,7 @@ func (a *acceptorDriver) open(fs wal.FS, mem *memfs.Disk) error {
 	return a.checkRecovery(disk, found)
 }
 
+// do performs one of the steps that acceptorLifecycle describes.
 func (a *acceptorDriver) do(s step) error {
 	if s.kind == "restart" {
 		if err := a.close(); err != nil {

@@ -14,9 +14,10 @@ import (
 	"paxos/paxos"
 )
 
-// learnerDriver writes to a learner's disk, and knows which snapshots it must hold after a crash. The keeper
-// (snapshot.Keeper) is the component that stores snapshots: a state must be on the disk once the keeper has confirmed
-// its save. The learner receives one transfer at a time.
+// learnerDriver is the diskDriver of a learner. It writes to the learner's disk, and knows which snapshots the disk
+// must hold after a crash. The keeper (snapshot.Keeper) is the component that stores snapshots: a state must be on the
+// disk once the keeper has confirmed its save. The learner receives at most one snapshot from another learner at a
+// time, which is incoming.
 type learnerDriver struct {
 	cluster        paxos.ClusterID
 	stores         []paxos.StoreID // the store ids (ids of a disk) that the disk may have
@@ -140,6 +141,7 @@ func (l *learnerDriver) newest() (slot paxos.Slot) {
 	return slot
 }
 
+// do performs one of the steps that learnerLifecycle describes.
 func (l *learnerDriver) do(s step) error {
 	switch s.kind {
 	case "restart":
@@ -169,6 +171,7 @@ func (l *learnerDriver) do(s step) error {
 	return l.corruptNewest()
 }
 
+// save saves a snapshot with size bytes of state, ahead slots after the newest snapshot.
 func (l *learnerDriver) save(size int, ahead paxos.Slot) error {
 	slot := l.newest() + ahead
 	l.currentOp, l.maybeInCluster = "snapshot", true

@@ -95,7 +95,8 @@ var ignoredWithoutLives = map[string]string{
 	"acceptor.Acceptor.startPosition": "only sent as a part of the life",
 }
 
-// dumper serialises the states of roles, so that equal states yield equal bytes.
+// dumper serialises the states of roles, so that equal states yield equal bytes. lives and change say whether
+// Options.Lives and Options.Change are set, which decides the fields that are ignored.
 type dumper struct {
 	lives  bool
 	change bool

@@ -53,7 +53,8 @@ func (w *stateSpace) successors(cache *roleCache, s *state, yield func(next stat
 	}
 }
 
-// proposerSteps calls try with every step of one proposer, except its crash.
+// proposerSteps calls try with every step of one proposer, except its crash. The proposers come first in a state, so
+// firstAcceptor is also their number.
 func (w *stateSpace) proposerSteps(cache *roleCache, s *state, nodes [numNodes]*node, index int,
 	try func(int, uint32)) {
 	for i := range numAcceptors {

@@ -61,7 +61,7 @@ func (t *table[T]) find(k key) (uint32, bool) {
 	return id, ok
 }
 
-// intern returns the number of the value with this key. fill creates the value if it is new.
+// intern returns the ID of the value with this key. fill creates the value if it is new.
 func (t *table[T]) intern(k key, fill func(*T)) uint32 {
 	if id, ok := t.find(k); ok {
 		return id

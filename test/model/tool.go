@@ -251,7 +251,7 @@ func (o Options) String() string {
 	return s
 }
 
-// outcome describes in one word how the run ended.
+// outcome says how far the run got: "complete" if it visited every state, and otherwise the depth that it reached.
 func (r Result) outcome() string {
 	if r.Complete && r.Frontier == 0 {
 		return "complete"

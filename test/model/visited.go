@@ -25,7 +25,7 @@ func newVisited() *visitedSet {
 	return v
 }
 
-// add reports whether the state is new.
+// add records a state, with the lower half of its parent's key, and reports whether the state is new.
 func (v *visitedSet) add(k key, parent uint64) bool {
 	s := &v.shards[k.lo>>56]
 	s.mu.Lock()
@@ -61,7 +61,7 @@ func (s *shard) grow() {
 	}
 }
 
-// parent returns the parent of a state, identified by the lower half of its key.
+// parent returns the parent of a state. Both are identified by the lower halves of their keys.
 func (v *visitedSet) parent(lo uint64) uint64 {
 	s := &v.shards[lo>>56]
 	mask := uint64(len(s.cells) - 1)

@@ -53,7 +53,7 @@ func showCommand(env *cli.Env, cmd *cobra.Command,
 	return cmd
 }
 
-// Command returns the command auth. To enable authentication is also called to enable users.
+// Command returns the command auth. In its messages, "users are enabled" means that authentication is on.
 func Command(env *cli.Env) *cobra.Command {
 	return cli.Group(&cobra.Command{
 		Use: "auth", Short: "Enables and disables authentication.",
@@ -109,7 +109,7 @@ func authEnable(env *cli.Env) *cobra.Command {
 		})
 }
 
-// addRoot prepares the user root, unless users are enabled.
+// addRoot makes root a user with the role root and no password. It does nothing if authentication is already on.
 func addRoot(ctx context.Context, env *cli.Env, p *cli.Cluster) error {
 	const root = "root"
 	status, err := p.Auth(ctx)

@@ -26,7 +26,9 @@ import (
 // loadEtcd reads a snapshot of etcd, or a member's database. stream reads the source from its beginning.
 func (l *loader) loadEtcd(ctx context.Context, name string, from source, stream io.Reader) (*loadedBackup, error) {
 	file, isFile := from.Closer.(*os.File)
-	if !isFile || from.modified == nil || from.isEncrypted { // bbolt needs a regular file, which it maps
+	// bbolt maps its database into memory, so it needs a regular, unencrypted file. Copy any other source to a
+	// temporary file. from.modified is nil for a file that is not regular, such as a pipe.
+	if !isFile || from.modified == nil || from.isEncrypted {
 		var err error
 		if file, err = scratch.Create(0); err == nil {
 			defer func() { _ = file.Close() }()
@@ -52,9 +54,9 @@ func (l *loader) loadEtcd(ctx context.Context, name string, from source, stream 
 		}
 	})
 	if err != nil {
-		// A file in etcd's format can also hold the complete state of a cluster of this store.
 		return nil, cmp.Or(l.spool.Err(), etcdError(sourceName(name), err))
 	}
+	// A file in etcd's format can also hold the complete state of a cluster of this store.
 	sizes, origin := db.State.Sizes(), "etcd"
 	if db.HasFullState {
 		origin = "this store"
@@ -69,7 +71,7 @@ func (l *loader) loadEtcd(ctx context.Context, name string, from source, stream 
 	return &loadedBackup{name: name, state: db.State, digest: db.Digest, bytes: int64(sizes.StoredBytes), etcd: db}, nil
 }
 
-// LoadEtcd reads a file of etcd for paxosctl import. The values can be read until release is called.
+// LoadEtcd reads a snapshot or database of etcd for paxosctl import. The values can be read until release is called.
 func LoadEtcd(ctx context.Context, pr *cli.Printer, name string, file *os.File) (_ *kv.View, release func(), _ error) {
 	l := newLoader(pr, false)
 	b, err := l.loadEtcd(ctx, name, source{Closer: file, modified: new(time.Time)}, nil)

@@ -64,7 +64,8 @@ type backupTimer struct {
 	failures int // since the last backup
 }
 
-// The pause after a failure starts at 1/64 of the period and doubles up to 1/4, within these bounds.
+// The pause after a failure starts at firstPause or 1/64 of the period, whichever is shorter. It doubles with each
+// further failure, up to longestPause or 1/4 of the period, whichever is shorter.
 const (
 	firstPause   = 10 * time.Second
 	longestPause = 15 * time.Minute

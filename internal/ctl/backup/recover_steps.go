@@ -32,8 +32,8 @@ func (r *recoverCmd) run(ctx context.Context) (*recoverResult, error) {
 	if err != nil {
 		return nil, err
 	}
-	// complete is the saved state that the recovery began with, in which no write is missing. state also has the later
-	// slots from the acceptors' journals.
+	// The variable complete is the saved state that the recovery began with: up to its slot, no write is missing. The
+	// variable state also has the later slots from the acceptors' journals.
 	state, complete := result.State.(*kv.View), result.Complete.(*kv.View)
 	out := &recoverResult{Plan: r.plan, Slot: complete.Applied() - 1, Revision: paxos.Number(complete.Revision()),
 		LogTime: complete.Time(), FromDisks: r.statePlan.Entries(), Keys: state.Sizes().Keys, Skipped: result.Skipped}
@@ -65,6 +65,7 @@ func errUnfinished(err error) error {
 	return exit.Errorf(exit.Unknown, hint, "the recovery is not finished: %s", cli.Sentence(err))
 }
 
+// errShrunk reports that the nodes have less data than when the recovery was planned.
 func errShrunk(what string) error { return fmt.Errorf("%s has less than it had a moment ago", what) }
 
 // leaveAll makes all acceptors and learners leave the old cluster. It must run first, or writes could be acknowledged

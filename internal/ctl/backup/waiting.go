@@ -16,6 +16,7 @@ import (
 // dialTimeout limits the opening of a connection to a bucket.
 const dialTimeout = 10 * time.Second
 
+// s3Flag adds the flag --s3-endpoint, and makes s3 dial through pr's network and print a note while it waits.
 func s3Flag(cmd *cobra.Command, pr *cli.Printer, s3 *backups.S3) {
 	s3.Dial = func(ctx context.Context, _, address string) (net.Conn, error) {
 		return pr.Network.Dial(ctx, address, dialTimeout)

@@ -148,8 +148,8 @@ func (env *Env) startHint(err error, fallback string) string {
 	return fallback
 }
 
-// Nodes lists the nodes that gossip knows, and those that are deployed but do not run. The platform is the local
-// cluster or Kubernetes, if the cluster runs on one of them.
+// Nodes lists the nodes that gossip knows, and those that the platform has deployed although they do not run. The
+// platform is the local cluster or Kubernetes; other clusters have none.
 func (env *Env) Nodes(ctx context.Context, p *Cluster) ([]diagnose.Target, error) {
 	found, err := env.GossipMembers(ctx, p)
 	if err != nil && p.Local == nil && p.Kube == nil {
@@ -298,7 +298,8 @@ func Examine(ctx context.Context, p *Cluster, list []diagnose.Target) diagnose.S
 	})
 }
 
-// AnswerTimeout is longer on Kubernetes, where a port-forward may have to open first.
+// AnswerTimeout returns how long to wait for one node's answer. It is longer on Kubernetes, where a port-forward may
+// have to open first.
 func (p *Cluster) AnswerTimeout() time.Duration {
 	if p.Kube != nil {
 		return 3 * diagnose.AnswerTimeout

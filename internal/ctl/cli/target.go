@@ -139,8 +139,9 @@ func emptyValueError(source string) error {
 		"%s is empty, so it is unclear which cluster is meant; nothing was changed", source)
 }
 
-// locate returns the selected cluster, without a client yet. It is not for Kubernetes. saved reports whether p.Local is
-// a local cluster that exists on disk.
+// locate returns the selected cluster, without a client yet. It is not for Kubernetes. The cluster's endpoints are
+// those that the user gave, or else those of the local cluster in the directory Env.Data. saved reports whether that
+// directory holds the saved options of a local cluster.
 func (env *Env) locate() (p *Cluster, saved bool, err error) {
 	t := env.target
 	p = &Cluster{Endpoints: t.endpoints.list, dial: env.dial}

@@ -30,7 +30,7 @@ type jsonReader struct {
 	hasValue         bool // some entry of etcd's dump had a value
 	lastLine         int  // the line of the last object
 	asText           bool // the caller asked for JSONLines
-	hasTextMark      bool // a line ends with textMark, which says that the values are not base64
+	hasTextMark      bool // a line ends with a space (textMark), which says that the values are not base64
 	// looksLikeExport is set if the file begins like the output of a Writer.
 	looksLikeExport bool
 	// openExports is the number of lines with the field "first", minus the number with "last". It is a count because
@@ -171,7 +171,7 @@ type exportMarks struct {
 	Last  bool `json:"last,omitempty"`
 }
 
-// noteMarks processes the export marks, the revision and the lease of an entry.
+// noteMarks counts the export marks of o, records its revision, and sets e.Leased if the key had a lease.
 func (r *jsonReader) noteMarks(o *jsonEntry, e *Entry) {
 	if o.First {
 		r.openExports++
@@ -208,6 +208,7 @@ func plainEntry(b []byte) (e Entry, ok bool) {
 	return Entry{}, false
 }
 
+// entry parses one JSON object. In a dump it decodes the value from base64, and in etcd's dump the key too.
 func (r *jsonReader) entry(b []byte) (e Entry, err error) {
 	if e, ok := plainEntry(b); ok && (r.format == "" || r.format == JSONLines) {
 		r.format = JSONLines
@@ -259,7 +260,9 @@ func (r *jsonReader) entry(b []byte) (e Entry, err error) {
 	return e, err
 }
 
-// checkFormat refuses a key whose format differs from that of the keys before it.
+// checkFormat infers a key's format from its fields, and refuses the key if that format differs from the file's. If the
+// file's format is explicit, two mismatches are allowed: a key with no sign of a dump fits any format, and numeric
+// revisions fit JSON Lines.
 func (r *jsonReader) checkFormat(o *jsonEntry) error {
 	isNumber := func(field json.RawMessage) bool { return len(field) > 0 && field[0] != '"' }
 	format := JSONLines

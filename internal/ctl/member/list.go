@@ -75,7 +75,7 @@ func diskRows(m *client.Membership) (rows []memberRow) {
 		r := memberRow{Node: disk.Acceptor, Role: paxos.AcceptorRole, Disk: disk.Store, Why: d.Why}
 		switch {
 		case !answers && c.At == 0:
-			r.Status = "votes" // no disk is queried before the first configuration is in the log
+			r.Status = "votes" // while c.At is 0, the log has no configuration, and no disk is asked
 		case !answers:
 			r.Status, r.Why = "silent", "it is listed, and this disk does not answer"
 		case d.Standing == paxos.Mute || d.Standing == paxos.Blank:

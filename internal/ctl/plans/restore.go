@@ -74,8 +74,11 @@ func isRestoredFrom(id paxos.ClusterID, backup paxos.Digest) bool {
 	return ok
 }
 
-// NewRestore plans a restore. The nodes must be blank, or partly restored from the same backup. A partial restore keeps
-// the kind of revisions with which it began, and wanted is ignored.
+// NewRestore plans a restore of the backup with this digest. The nodes must be blank, or partly restored from the same
+// backup. A partial restore keeps the kind of revisions with which it began, and wanted is ignored.
+//
+// All acceptors must answer, and so must enough learners to hold the state. The learners are not counted if an acceptor
+// has joined already and no answering learner lacks the state.
 func NewRestore(nodes []diagnose.NodeStatus, backup paxos.Digest, wanted Revisions) (plan Restore, err error) {
 	if err := plan.findExistingCluster(nodes, backup); err != nil {
 		return plan, err
@@ -148,10 +151,12 @@ func applyAccessMode(id paxos.ClusterID, nodes []diagnose.NodeStatus) (paxos.Clu
 	return id, nil
 }
 
-// findExistingCluster looks for an existing cluster, and for an unfinished restore.
+// findExistingCluster sets p.Cluster and p.AcceptorJoined if nodes belong to an unfinished restore of this backup. It
+// returns an error if a node belongs to any other cluster.
 func (p *Restore) findExistingCluster(nodes []diagnose.NodeStatus, backup paxos.Digest) error {
 	nodesOf := map[paxos.ClusterID][]paxos.NodeID{}
 	var ids []paxos.ClusterID // in the order of nodes
+	// stateless stays true if no acceptor or learner belongs to an unrelated cluster.
 	stateless := true
 	for _, n := range nodes {
 		if n.Health == nil || n.ClusterID().IsZero() {

@@ -35,7 +35,8 @@ func (e *DamageError) reason() string {
 }
 
 // isWorthNoting reports whether the failure needs a damage note: other readers would meet it too, and could not see it
-// in a listing.
+// in a listing. Another reader may have the right or the key that this one lacks, and a listing shows that a file is
+// gone. A file in cold storage is refused to every reader, so it does get a note.
 func (e *DamageError) isWorthNoting() bool {
 	lacksRight := errors.Is(e.Err, backups.ErrRefused) && !errors.Is(e.Err, backups.ErrCold)
 	return !lacksRight && !errors.Is(e.Err, backups.ErrEncrypted) && !errors.Is(e.Err, fs.ErrNotExist)

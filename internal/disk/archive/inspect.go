@@ -25,8 +25,8 @@ const (
 	maxListInterval     = time.Hour
 )
 
-// inspector finds and repairs damage, and removes old files. It never waits for the follower's other jobs, because they
-// may be waiting for the space that it frees.
+// inspector is the job of the follower, the program that writes the archive, that finds and repairs damage, and removes
+// old files. It never waits for the follower's other jobs, because they may be waiting for the space that it frees.
 type inspector struct {
 	*followRun
 	listedAt, preparedAt time.Time // when the place was last listed, and Place.Prepare last called
@@ -41,6 +41,8 @@ type inspector struct {
 	refusedAt time.Time
 }
 
+// inspectLoop checks the newest base periodically, until ctx ends. It inspects the whole archive if that base is lost,
+// a listing is due, or a job of the follower is failing.
 func (s *followRun) inspectLoop(ctx context.Context) {
 	in := &inspector{followRun: s, damage: map[string]string{}, unverifiable: map[string]bool{},
 		beyondRepair: map[paxos.Slot]bool{}}
@@ -110,8 +112,9 @@ func (in *inspector) inspect(ctx context.Context) (prepareErr error) {
 	return cmp.Or(err, repairErr, prepareErr)
 }
 
-// repairGaps stores the slots that the timeline lacks, as far as the learners still have them. last is a segment that
-// was stored before the catalog was listed.
+// repairGaps stores the slots that the timeline lacks, as far as the learners still have them. A gap runs from the end
+// of a span to the next intact segment, or else to the end of last. last is a segment that was stored before the
+// catalog was listed, so later slots may be absent from the catalog without being lost.
 func (in *inspector) repairGaps(ctx context.Context, c Catalog, last File) (repaired Catalog, _ error) {
 	own := c.Where(func(f *File) bool { return f.Timeline == in.timeline })
 	survey := own.Survey(in.clock.now())
@@ -139,7 +142,8 @@ func (in *inspector) repairGaps(ctx context.Context, c Catalog, last File) (repa
 	return repaired, nil
 }
 
-// fillGap stores the slots from the end of a span up to end.Last. No entry gets a time after end.Time.
+// fillGap fetches the slots from the end of a span up to end.Last from the learners, and stores them as new segments.
+// No entry gets a time after end.Time.
 func (in *inspector) fillGap(ctx context.Context, after Span, end *File) (stored Catalog, _ error) {
 	t := newSegmenter(&Segment{File: File{Timeline: in.timeline, Last: after.Last}}, minTime(after.To, end.Time))
 	for t.next() <= end.Last {

@@ -26,7 +26,8 @@ import (
 //
 //	note:  | headsAt | number of changes | hash of all heads | bits |
 //
-// The package comment has the encoding of the fields.
+// mod and create are revisions, and sub is the change's position among the changes of revision mod. The package comment
+// has the encoding of the fields.
 
 // layout describes the file of a pack.
 type layout struct {

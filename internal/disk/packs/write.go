@@ -21,7 +21,7 @@ import (
 // their values. The Shelf manages all packs of a learner. A root, the snapshot file that lists packs, adopts a new pack
 // when it is saved.
 
-// batch writes new packs. Their changes keep their old locations until move.
+// batch writes new packs. Each change keeps the old location of its value until newPack.move is called.
 type batch struct {
 	shelf   *Shelf
 	pause   snapshot.Pause
@@ -85,6 +85,8 @@ func (b *batch) add(c *kv.Change, value string) error {
 	return err
 }
 
+// begin creates the file of a new pack. The pack's stem, its name without a suffix, stays reserved until a root adopts
+// the pack or discard removes it.
 func (b *batch) begin() error {
 	s := b.shelf
 	p := &pack{shelf: s, stem: s.reserveStem()}
@@ -149,7 +151,8 @@ func (b *batch) dropFromCache(p *pack) (err error) {
 	return err
 }
 
-// addTwin writes the second copy of a pack. It does not sync the directory.
+// addTwin writes and verifies the twin of a pack, its second copy. at returns the location of each change's value, or
+// nil if the value is lost. addTwin does not sync the directory.
 func (b *batch) addTwin(p *pack, at func(index int) *kv.Location) error {
 	fsys, source, temp := b.shelf.opts.FS, p.files()[0], p.path(tempSuffix)
 	if err := b.shelf.remove(p.stem + tempSuffix); err != nil {

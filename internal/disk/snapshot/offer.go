@@ -43,8 +43,10 @@ func (k *Keeper) saveOffer(m paxos.SaveOffer) (_ []paxos.Message, err error) {
 	return nil, cmp.Or(err, k.remove([]string{offerName}))
 }
 
-// writeOffer writes the offer, and fails as soon as too little room is left. Unlike a save, it does not pause between
-// chunks (betweenSteps), because the cluster lacks a copy of its state until another learner has the offer.
+// writeOffer writes the offer, and fails as soon as too little room is left. After such a failure it refuses the next
+// offerSkips offers without trying, unless the free space has grown by more than an eighth. Unlike a save, it does not
+// pause between chunks (betweenSteps), because the cluster lacks a copy of its state until another learner has the
+// offer.
 func (k *Keeper) writeOffer(m paxos.SaveOffer) (fileID, error) {
 	before, err := k.room()
 	if err != nil {

@@ -146,8 +146,8 @@ func (s *Server) readNonblocking(ctx context.Context, r *request, fresh flat.Fre
 // shutdownReadTimeout limits a read while the node stops.
 const shutdownReadTimeout = time.Second
 
-// readBlocking is readState for a blocking query. Such a query reads again after its wait, instead of keeping the first
-// result: that result may be large, and a node that was cut off meanwhile must report it.
+// readBlocking is readState for a blocking read. Such a request reads again after its wait, instead of keeping the
+// first result: that result may be large, and a node that was cut off meanwhile must report it.
 func (s *Server) readBlocking(ctx context.Context, r *request, fresh flat.Freshness,
 	ranges []kv.Op) (readResult, error) {
 	if s.serveCtx.Err() != nil {

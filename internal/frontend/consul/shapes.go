@@ -44,7 +44,8 @@ func toNodeJSON(n catalog.Node) nodeJSON {
 	return s
 }
 
-// addressTags returns the tags under which Consul's agent on a node would list an address.
+// addressTags returns the tags under which Consul's agent on a node would list an address. For a node's own address,
+// toNodeJSON also adds their first three letters, "lan" and "wan", as tags.
 func addressTags(n catalog.Node, address string) []string {
 	switch ip, err := netip.ParseAddr(address); {
 	case err != nil || n.External:

@@ -173,7 +173,9 @@ func (s *Server) execute(ctx context.Context, r *request, fresh flat.Freshness,
 }
 
 // attempt reads the keys that the operations need, and simulates the operations on a draft, an in-memory copy of those
-// keys. Then it writes the draft's changes, on condition that the keys are still as they were read.
+// keys. Then it writes the draft's changes, on condition that the keys are still as they were read. If they are not, it
+// returns flat.ErrConflict. If there is nothing to write, it only checks that the caller has the right to write. After
+// the write, it simulates the operations again, so that the results have the new revision.
 func (s *Server) attempt(ctx context.Context, r *request, fresh flat.Freshness,
 	operations []operation) (txnOutcome, error) {
 	d, caller := newDraft(operations), r.caller

@@ -101,8 +101,9 @@ func (c *budgetedCall) close() {
 	}
 }
 
-// widenQueue lets a watch stream queue one small message for each of its watchers, while half of the budget is free.
-// Each time the queue is full costs a write to the socket, which would otherwise carry the events of only 40 watchers.
+// widenQueue lets a watch stream queue one small message for each of its watchers, as long as half of the budget is
+// free. Whenever the queue is full, SendMsg waits for a write to the socket. With the normal queue, each such write
+// would carry the events of only 40 watchers.
 func (c *budgetedCall) widenQueue(watchers int) {
 	const watcherBytes, maxExtra = 2 * messageBytes, 256 << 10 // grpc-go itself queues about this much
 	if c.gateway != nil || c.extraQueueBytes >= maxExtra || watchers*watcherBytes <= queuedBytes+c.extraQueueBytes {
@@ -223,7 +224,7 @@ func (l requestLimits) decompress(t *budget.Ticket, name string, data mem.Buffer
 }
 
 // SendMsg implements grpc.ServerStream. v is an itemEncoder or a proto.Message. If the ticket has reserved memory for
-// the answer, SendMsg returns only after the message is sent.
+// the answer, or the queue of small messages is full, SendMsg returns only after the message is sent.
 func (c *budgetedCall) SendMsg(v any) error {
 	var encoded []byte
 	items, hasItems := v.(itemEncoder)

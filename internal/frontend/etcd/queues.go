@@ -65,7 +65,9 @@ func (s *Server) acquire(ctx context.Context, name []byte, put kv.Put) (kv.KeyVa
 		place = result.Responses[len(result.Responses)-1].KVs[0]
 		result.Revision, err = s.awaitTurn(ctx, queueSpan(name), &place)
 	}
-	if err != nil && (place.Key != "" || ctx.Err() != nil) { // otherwise the caller could get the lock without knowing
+	// The place exists, or may exist because the call ended during the put. Remove it, or the caller could get the lock
+	// without knowing.
+	if err != nil && (place.Key != "" || ctx.Err() != nil) {
 		cleanupCtx, cancel := context.WithTimeout(context.WithoutCancel(ctx), dequeueTimeout)
 		defer cancel()
 		// If that fails, the place ends with its lease.

@@ -6,13 +6,13 @@ import (
 )
 
 const (
-	// batchSize is how many queued requests are always written at once, however many are in flight.
+	// batchSize is the number of queued requests at which they are written without delay, however many are in flight.
 	batchSize = 64
-	// The factor and the upper bound of BatchDelay.
+	// A request is held back by holdPerRequest for each request in flight, and at most by maxHold. See BatchDelay.
 	holdPerRequest = 50 * time.Microsecond
 	maxHold        = 5 * time.Millisecond
-	// writeBytes is the most that must be written within wire.WriteLimit, so that a slow connection does not count as
-	// stuck.
+	// writeBytes is the size limit of one write. Each write must finish within wire.WriteLimit, so a larger one could
+	// make a slow connection count as stuck.
 	writeBytes = 256 << 10
 	// maxKeptBuffer is the largest buffer that is kept for the next frames.
 	maxKeptBuffer = 1 << 20
@@ -43,7 +43,8 @@ func (q *queue) shouldHold() bool {
 	return !q.urgent && q.length < min((q.batched-q.length)/2, batchSize)
 }
 
-// schedule arranges for the request that was just appended to frames to be written. The caller must hold s.mu.
+// schedule arranges for the request that was just appended to frames to be written. If batch is set, the request may be
+// held back to wait for others. The caller must hold s.mu.
 func (s *Stream) schedule(batch bool) {
 	s.length++
 	if batch {

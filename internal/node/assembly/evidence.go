@@ -8,8 +8,9 @@ import (
 	"paxos/paxos"
 )
 
-// keepEvidence saves a learner's state and the evidence, if its loop has ended with a broken invariant. It returns err,
-// and in that case adds the remedy.
+// keepEvidence handles the error with which the node's loop has ended. If err is a learner's broken invariant,
+// keepEvidence sends the messages that let other learners see the violation, saves the state and the error on disk, and
+// returns err with advice for the operator. It returns any other error unchanged.
 func (r *instance) keepEvidence(err error) error {
 	broken, ok := errors.AsType[*learner.InvariantError](err)
 	if !ok {

@@ -54,9 +54,10 @@ func exists(path string) bool {
 	return err == nil
 }
 
-// Directory returns the name of a data directory, and a warning or "". Older releases used the raw text, so existing
-// data may be in a directory whose name ends with a carriage return. Directory never returns an empty directory if such
-// a directory has data, and returns an error if both have data.
+// Directory returns the name of a data directory, and a warning or "". Normally that name is the cleaned text. But
+// older releases used the raw text, so existing data may be in a directory whose name ends with a carriage return. If
+// only that directory has data, Directory returns it with a warning. If both have data, it returns an error. It also
+// refuses a directory without data whose name looks mistyped.
 func (in Input) Directory() (dir, warning string, err error) {
 	cleaned := in.path()
 	switch literal := in.Text != cleaned && hasData(in.Text); {

@@ -24,7 +24,7 @@ import (
 )
 
 // learnersEvery is the pause between two rounds in which POST /init asks the learners whether they have a state. The
-// rounds go on until all learners have answered, or the request times out.
+// rounds go on until all learners have answered, or the request times out. repeatInit pauses equally long.
 const learnersEvery = 50 * time.Millisecond
 
 // initRoute adds POST /init. Blank acceptors do not prove that there never was a cluster: its disks may be lost, and
@@ -102,7 +102,8 @@ func (s *Server) Init(ctx context.Context) error {
 	return s.Form(ctx, paxos.Init{})
 }
 
-// AwaitBlank returns nil when all learners have said that they have no state, or if this acceptor is not blank.
+// AwaitBlank returns nil when all learners have said that they have no state, or if this acceptor is not blank. It asks
+// again while learners are silent, until ctx ends. It fails at once if a learner has a state, or checkAccess refuses.
 func (s *Server) AwaitBlank(ctx context.Context) error {
 	return s.repeatInit(ctx, func() (bool, error) {
 		err := s.checkInit(ctx, s.Settings.RequestTimeout, false)

@@ -22,6 +22,10 @@ const (
 const maxImmediateBytes = 64 << 10
 
 // sendQueue holds the messages for one peer. Either flush writes them at once, or the stream's goroutine takes them.
+//
+// While a stream is open, messages that carry values first wait in pacing.held. releaseLocked moves them to messages as
+// the window, a limit on the bytes that the peer has not read, allows. A mark is a frame that asks the peer to confirm
+// what it has read (see pace.go).
 type sendQueue struct {
 	mu        sync.Mutex
 	messages  []queuedMessage
@@ -31,9 +35,12 @@ type sendQueue struct {
 	buf       []byte // reused by writeNow
 	isWriting bool   // the stream's goroutine is still writing the result of take
 	active    bool   // something was written since the last addKeepalive
-	writer    tlsnet.DirectWriter
-	wake      chan struct{}
-	lost      *atomic.Uint64
+	// writer writes to the open stream without blocking. It is nil if there is no stream, or the stream cannot do that.
+	writer tlsnet.DirectWriter
+	// wake wakes the stream's goroutine.
+	wake chan struct{}
+	// lost counts the messages that were dropped because the queue was full.
+	lost *atomic.Uint64
 	pacing
 }
 
@@ -43,7 +50,7 @@ type queuedMessage struct {
 	size     int
 	shared   *sharedBody // nil unless several peers or parts share the body
 	frame    frameKind
-	from, to int // the range of a partFrame within size
+	from, to int // for a partFrame, the range of the message's bytes that it carries
 }
 
 // sharedBody is the encoded body of a message to several peers. The first user encodes it, and the last returns the

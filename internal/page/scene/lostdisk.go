@@ -51,7 +51,9 @@ func lostDisk(p *playback) {
 		victim, voters, slot),
 		p.seen.inSlots(slot))
 
-	p.heal(local.LostDisk) // keep the events: the cluster may have healed while the viewer was reading
+	// p.heal admits the empty disk as a member. The events are not reset first, because the cluster may have admitted
+	// the disk by itself while the viewer was reading.
+	p.heal(local.LostDisk)
 	configured := p.awaitEvent("the members changed", func() events {
 		// A node that starts also reports the old configuration, so look for a higher number.
 		return p.seen.ofKind("configured").where(func(e client.Event) bool { return e.Count > int(p.config.Number) })

@@ -12,8 +12,9 @@ import (
 	"paxos/paxos"
 )
 
-// application implements rsm.Application. Users' commands arrive in bundles, which are lists of commands that share one
-// name and at most one idempotency key.
+// application implements rsm.Application for a user's state machine. Users' commands arrive in bundles. A bundle is a
+// list of commands that the log treats as one command, with one session and sequence number, and at most one
+// idempotency key.
 type application struct{ *Machine }
 
 func (m application) Decode(commands []paxos.Command, traits []rsm.Traits) (err error) {
@@ -24,6 +25,8 @@ func (m application) Decode(commands []paxos.Command, traits []rsm.Traits) (err 
 	return err
 }
 
+// Execute applies one command of the log: a bundle, a checkpoint command (which takes a digest of the state, for
+// learners to compare), a Claim, or a command of package rsm.
 func (m application) Execute(c *paxos.Command, at paxos.Outcome) paxos.Outcome {
 	switch command := m.decoded[at.Position].(type) {
 	case nil:
@@ -39,8 +42,9 @@ func (m application) Execute(c *paxos.Command, at paxos.Outcome) paxos.Outcome {
 	return at
 }
 
-// executeBundle applies a bundle, unless its idempotency key was used before, the table of keys is full, or the bundle
-// is fenced by a leadership term (see Claim) that is over.
+// executeBundle applies a bundle. If its idempotency key was used before, it returns the earlier outcome instead, or
+// the verdict KeyReused for another body. It refuses the bundle if the table of keys is full, or if the bundle may run
+// only in a leadership term (see Claim) that is over.
 func (m *Machine) executeBundle(key string, o Options, bundle []byte, at paxos.Outcome) paxos.Outcome {
 	if key != "" {
 		if m.Version() >= paxos.LeadVersion { // an older snapshot format cannot store keyLife
@@ -99,7 +103,8 @@ func (m *Machine) applyBundle(bundle []byte, note *rsm.KeyNote) (results []byte)
 
 func (m *Machine) logTime() time.Duration { return time.Duration(m.Time()) * time.Millisecond }
 
-// applyEach counts and applies commands of a bundle, and appends their results to results.
+// applyEach counts and applies commands of a bundle, and appends their results to results. Once the results reach
+// fullResultBytes, the remaining commands are not applied but marked Deferred, so that the results fit into a message.
 func (m *Machine) applyEach(results []byte, commands [][]byte, apply func(command []byte) []byte) []byte {
 	for _, command := range commands {
 		if len(results) >= fullResultBytes {
@@ -117,8 +122,11 @@ func (m *Machine) applyEach(results []byte, commands [][]byte, apply func(comman
 	return results
 }
 
+// EndSlot counts the slot's results towards the next snapshot, if the user's machine has its own disk. Such a machine
+// stores the results in receipts (see disk.go) until a snapshot makes them obsolete, so their size decides when a
+// snapshot is due.
 func (m application) EndSlot() {
-	if m.HasOwnDisk() { // each snapshot makes receipts obsolete, so their size decides when one is due
+	if m.HasOwnDisk() {
 		m.CountIncrement(m.disk.slotResults, 0)
 	}
 }

@@ -36,8 +36,8 @@ type Terms struct {
 // to be used without TLS.
 func (i *Identity) Accept(c net.Conn, first []byte, terms Terms) (*Conn, certs.Names, error) {
 	if len(first) == 0 || first[0] != handshakeRecord {
-		// A connection without TLS is allowed while at most nodes must use TLS. Close it if the cluster later requires
-		// more.
+		// A connection without TLS is allowed as long as the cluster requires TLS only between nodes, or not at all.
+		// Close it if the cluster later requires more.
 		terms.Policy.closeIfStricter(c, RequireNodes)
 		return nil, certs.Names{}, nil
 	}
@@ -71,8 +71,8 @@ func (i *Identity) Accept(c net.Conn, first []byte, terms Terms) (*Conn, certs.N
 	case anonymous && terms.NeedsCertificate:
 		return nil, names, Refusal(c, errNoName)
 	case anonymous:
-		// TLS without a certificate is allowed while all callers must use TLS. Close it if they later need certificates
-		// too.
+		// TLS without a certificate is allowed as long as the cluster requires no more than TLS from all callers. Close
+		// the connection if the cluster later requires certificates too.
 		terms.Policy.closeIfStricter(c, RequireAll)
 	case len(names.Nodes) == 0:
 		i.callers.add(c, cmp.Or(names.Operator, names.User), state.VerifiedChains)

@@ -41,7 +41,8 @@ type Conn struct {
 	socket *socket
 }
 
-// socket is the connection below TLS.
+// socket is the connection below TLS. Its Write can collect the encrypted bytes in memory, so that Conn.WriteNow never
+// waits. closing is set once Conn.Close has been called.
 type socket struct {
 	net.Conn
 	prefix  []byte // bytes that were read before the handshake

@@ -10,7 +10,7 @@ import (
 // nonBlockingWriter writes what a connection's send buffer has room for, and never waits.
 type nonBlockingWriter struct {
 	conn    syscall.RawConn
-	try     func(fd uintptr) bool // created once, to avoid allocating a closure for each write
+	try     func(fd uintptr) bool // writes pending and sets written; created once, so no write allocates a closure
 	pending []byte
 	written int
 }

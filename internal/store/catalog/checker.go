@@ -25,8 +25,8 @@ const maxProbes = 256
 
 // timing has the checker's durations, which tests shorten.
 type timing struct {
-	tick           time.Duration // between two looks at the local copy of the catalog
-	lease          time.Duration // of the checker's key
+	tick           time.Duration // the pause between two looks at the local copy of the catalog
+	lease          time.Duration // the time to live of a term's lease, and so of the checker's key
 	minRemoveAfter time.Duration // the minimum of Check.RemoveAfter
 }
 
@@ -34,10 +34,10 @@ var realTiming = timing{250 * time.Millisecond, 10 * time.Second, time.Minute}
 
 var errCutOff = errors.New("the checker reaches none of the hosts that it probes, so it removes no probed instance")
 
-// runChecker tries to become the checker by taking checkerKey, but only while there is something to check, so that an
-// unused catalog writes nothing. While another client service holds the key, this one is an assistant: it repeats the
-// probes to which that checker gets no answer. Each of them publishes the outcome of such a probe as a key, called a
-// finding.
+// runChecker tries to become the checker, the one client service that runs the health checks, by taking checkerKey. It
+// does so only while there is something to check, so that an unused catalog writes nothing. While another client
+// service holds the key, this one is an assistant: it repeats the probes to which that checker gets no answer. The
+// checker and its assistants each publish the outcome of such a probe as a key, called a finding.
 func (r *Registry) runChecker(ctx context.Context) {
 	for pause := r.timing.tick; sleep.For(ctx, pause); {
 		var holder kv.KeyValue
@@ -108,6 +108,8 @@ type checkState struct {
 	writtenAt time.Time // when a result was last written
 }
 
+// x returns a new term that has not begun. checkerKeyMod is the revision at which checkerKey was last seen to change.
+// The term's writes succeed only while the key stays unchanged.
 func (r *Registry) x(checkerKeyMod kv.Revision) *checkerTerm {
 	t := &checkerTerm{Registry: r, lease: flat.NewLeaseID(), keyUnchanged: modIs(checkerKey, checkerKeyMod),
 		allJobs: semaphore.NewWeighted(maxProbes), slowJobs: semaphore.NewWeighted(maxProbes / 2)}
@@ -171,6 +173,7 @@ func (t *checkerTerm) keepLease(ctx context.Context, lease kv.LeaseID, renewed t
 // errTermOver ends a term in which nothing went wrong.
 var errTermOver = errors.New("the term is over")
 
+// run starts the jobs that are due, once per tick. It returns errTermOver when the term has no more work, or ctx ends.
 func (t *checkerTerm) run(ctx context.Context) error {
 	for {
 		var work map[checkVersion]*Instance
@@ -199,7 +202,8 @@ func (t *checkerTerm) run(ctx context.Context) error {
 	}
 }
 
-// findWork returns the checks of this term, each with its instance.
+// findWork returns the checks of this term, each with its instance. It returns none if checkerKey has changed since the
+// term began, which ends the term.
 func (t *checkerTerm) findWork(table *Table) map[checkVersion]*Instance {
 	if uint64(table.checker.Mod) > t.keyUnchanged.Number {
 		return nil

@@ -32,8 +32,9 @@ type refusal string
 
 func (r refusal) Error() string { return string(r) }
 
-// refuseAddress returns a refusal unless a probe may connect to the address. A registrant must not reach more from the
-// store's hosts than the operator has listed (CVE-2022-29153).
+// refuseAddress returns a refusal unless a probe may connect to the address. Whoever registers a check must not reach
+// more from the store's hosts than the operator has listed in --check-networks (CVE-2022-29153). A loopback address
+// needs a range that is itself loopback, so 0.0.0.0/0 does not allow it.
 func (r *Registry) refuseAddress(to netip.AddrPort) error {
 	ip := to.Addr().Unmap().WithZone("")
 	if nat64.Contains(ip) {

@@ -60,8 +60,9 @@ func (c *Client) ownReader(l *learner) *store.Reader {
 	return c.Own()
 }
 
-// queryLocal asks the learner in this process, which checks the rights of the caller whom this node has identified. The
-// answer shares memory with the learner's state: its keys, and the values that are not on disk.
+// queryLocal asks the learner in this process, which checks the rights of the caller whom this node has identified. It
+// gives up when at.preempt ends, which means that the read should move to a better learner. The answer shares memory
+// with the learner's state: its keys, and the values that are not on disk.
 func queryLocal(ctx context.Context, at attempt, own *store.Reader, read store.Read,
 	q *query.Query) (a query.Answer, err error) {
 	read.Timeout = at.timeout
@@ -81,6 +82,7 @@ func queryLocal(ctx context.Context, at attempt, own *store.Reader, read store.R
 	return a, err
 }
 
+// postQuery sends a query as POST /query. Most queries first wait for one of maxConcurrentQueries permits.
 func (c *Client) postQuery(ctx context.Context, at attempt, read store.Read, q *query.Query) (query.Answer, error) {
 	ticket, isFeed := budget.TicketOf(ctx), q.Kind == query.Feed
 	switch {

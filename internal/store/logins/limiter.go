@@ -24,7 +24,8 @@ var (
 	nodeLimit = rateLimit{3, 60}
 )
 
-// A scope identifies the guesses that share a limit.
+// A scope identifies the guesses that share a limit: those at one name from one host, all from one host, or all at this
+// node.
 type scope struct {
 	rateLimit
 	host, name string
@@ -35,9 +36,10 @@ func scopesOf(proof store.Credentials) [3]scope {
 	return [3]scope{{nameLimit, proof.Host, name}, {hostLimit, proof.Host, ""}, {nodeLimit, "", ""}}
 }
 
+// A bucket is the token bucket of a scope. Each wrong password takes one token.
 type bucket struct {
 	*rate.Limiter
-	last digest // of the last wrong password
+	last digest // the digest of the credentials with the last wrong password
 }
 
 // limiter counts wrong passwords. It keeps only buckets that are not full, so nodeLimit bounds its size.
@@ -48,8 +50,8 @@ type limiter struct {
 
 func newLimiter() *limiter { return &limiter{buckets: map[scope]*bucket{}} }
 
-// allows reports whether the limits allow another check. A repeated wrong password gets only half of a limit's burst,
-// so that a program that keeps trying an old password does not lock out the new one.
+// allows reports whether the limits allow checking the password in proof, whose digest is d. A repeated wrong password
+// gets only half of a limit's burst, so that a program that keeps trying an old password does not lock out the new one.
 func (l *limiter) allows(proof store.Credentials, d digest) bool {
 	l.mu.Lock()
 	defer l.mu.Unlock()

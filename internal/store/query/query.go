@@ -19,7 +19,7 @@ type Kind byte
 // sets.
 const (
 	Status Kind = iota // Span, if set, must be readable for the caller. Sets Number to the state's bytes
-	Read               // Txn, read-only. Sets Succeeded and Responses. With Span and WholeBytes it is a Page
+	Read               // Txn, read-only. Sets Succeeded and Responses. A Page adds Span and WholeBytes
 	// History returns the Events of Span from Revision on, with their previous values if Prev is set. It also sets
 	// Next. If Keys is set, it includes hidden keys, such as those of locks. It confirms that by setting Succeeded,
 	// which client services of the previous release check.
@@ -62,7 +62,7 @@ type Query struct {
 	Keys     bool
 	Name     string
 
-	// These are set only after an answer with OnDisk, or in a Page.
+	// These are set only in the query of a Page, or after an earlier answer has had OnDisk set.
 	Wanted     *Wanted // for History and Feed
 	Position   int     // see kv.EventPage
 	WholeBytes int

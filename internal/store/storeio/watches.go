@@ -27,13 +27,15 @@ import (
 var WatchParameters = slices.Concat([]string{"prefix", "key", "end", "from", "initial", "prev", "filter"},
 	ReadParameters)
 
-// A reader that prefers a heartbeat gets progress more often, so that it soon notices a dead connection.
+// A reader that sends the header "Prefer: heartbeat" gets a progress event every heartbeatEvery. That is more often
+// than usual, so that the reader soon notices a dead connection.
 const (
 	heartbeat      = "heartbeat"
 	heartbeatEvery = 1500 * time.Millisecond
 )
 
-// ServeWatch answers GET /watch, at a learner or a client service.
+// ServeWatch answers GET /watch, at a learner or a client service. It subscribes to feed if limit has room for another
+// watcher, and then streams server-sent events until the watch ends.
 func (e *Endpoint) ServeWatch(c *gin.Context, feed *flat.Store, limit *store.WatchLimit) (err error) {
 	sub := flat.Subscription{Login: func(ctx context.Context) (store.Caller, error) {
 		login, err := e.Logins.Login(ctx, CredentialsOf(c.Request))

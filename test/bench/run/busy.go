@@ -11,7 +11,7 @@ import (
 	"paxos/test/bench/report"
 )
 
-// These operations fill a store as the operation large does, and then run one or two jobs of a busy Kubernetes cluster.
+// These operations fill a store as largeStoreOp does, and then run one or two jobs of a busy Kubernetes cluster.
 const (
 	listAndRenew   load.Op = "list-and-renew"
 	watchedReplace load.Op = "watched-replace"

@@ -47,6 +47,7 @@ type caller struct {
 	n int
 }
 
+// pod returns the key of an existing pod (see podKey). The prime factor spreads consecutive calls over all keys.
 func (c caller) pod() string       { return podKey(c.n * 7919 % c.keys) }
 func (c caller) lease() v3.LeaseID { return c.leases[c.n%len(c.leases)] }
 

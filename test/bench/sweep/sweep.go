@@ -58,6 +58,7 @@ func Calls(api string) (names []string) {
 	return slices.Clip(names)
 }
 
+// podKey returns the n-th key of the store's main contents, which are named like the pods of Kubernetes.
 func podKey(n int) string { return fmt.Sprintf("pods/ns-%02d/pod-%07d", n%namespaces, n) }
 
 func errorOf[T any](_ T, err error) error { return err }

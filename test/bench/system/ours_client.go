@@ -7,10 +7,11 @@ import (
 	"paxos/client"
 )
 
-// ClientConnector is our Go client. The users of one address share a Client.
+// ClientConnector is the Connector that uses this project's Go client. The simulated users of one address share a
+// Client.
 type ClientConnector struct{ clients []*client.Client }
 
-// NewClientConnector returns a connector whose user n asks address n mod their number.
+// NewClientConnector returns a connector whose user n sends its requests to addresses[n%len(addresses)].
 func NewClientConnector(addresses []string, options ...client.Option) (Connector, error) {
 	w := &ClientConnector{}
 	for _, address := range addresses {
@@ -53,5 +54,5 @@ func (u clientUser) Get(ctx context.Context, key string) ([]byte, error) {
 	return []byte(got.Text()), err
 }
 
-// PutAll implements User. No row needs it.
+// PutAll implements User. It is not supported, because no benchmark calls it through this connector.
 func (clientUser) PutAll(context.Context, []string, [][]byte) error { return ErrUnsupported }

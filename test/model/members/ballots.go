@@ -24,7 +24,7 @@ type ballotModel struct {
 	slots            int
 	startsConfigured bool // at the start, ballot 0 has chosen Configure(1) in slot 1
 	sameID           set  // disks that share one acceptor id
-	finishes         bool // leaders may propose again in (finish) slots below the first that they prepared
+	finishes         bool // leaders may finish slots below their first prepared one: see finish
 	// slowRead adds one read whose replies are checked in later states. All other reads take no time.
 	slowRead bool
 	// bug is the wrong rule to follow, if any (bugs.go).
@@ -71,8 +71,8 @@ func (v value) String() string {
 	return fmt.Sprintf("%s(%d)", names[v.kind()], v.index())
 }
 
-// A view is a node's knowledge after a prefix of the log: the configuration, the slot that last changed it (at), and
-// the slot in which it began (since).
+// A view is a node's knowledge after a prefix of the log: the configuration's index in configs, the slot that last
+// changed it (at), and the slot in which it began (since).
 type view struct {
 	config        int
 	at, since     int
@@ -150,6 +150,8 @@ func (m *ballotModel) views(s *ballotState) []view {
 	return views
 }
 
+// steps calls next with every state that is one step away from s. For each ballot whose configuration is decided, a
+// disk may promise or accept, and the leader may complete phase 1, finish a slot or propose (see leader.go).
 func (m *ballotModel) steps(s ballotState, next stepFunc[ballotState]) {
 	views := m.views(&s)
 	for b := range m.ballots {
@@ -247,6 +249,8 @@ func (m *ballotModel) raisePromise(s *ballotState, d, promise int) {
 	}
 }
 
+// violation describes what is wrong in a state, or returns "". Two different values must not be chosen in one slot, and
+// no read may be stale.
 func (m *ballotModel) violation(s ballotState) string {
 	views := m.views(&s)
 	for slot := 1; slot <= m.slots; slot++ {

@@ -140,7 +140,9 @@ func (s *getStream) findAll(b *getBatch) {
 	}
 }
 
-// findLocally reports whether it has answered or declined every read.
+// findLocally looks up the batch's keys at the learner in this process, and reports whether it has answered or declined
+// every read. It declines a value that is too large for a stream, or cannot be read at once. Small values fit into the
+// room that start has reserved, and it reserves more for the others.
 func (b *getBatch) findLocally(local LocalFinder) (ok bool) {
 	keys := make([]store.KeyRead, len(b.gets))
 	for i := range keys {
@@ -190,7 +192,8 @@ func (s *getStream) decline(b *getBatch) {
 	s.finish(b)
 }
 
-// finish hands a batch to the goroutine that writes.
+// finish hands a batch to the goroutine that writes the stream's answers. If the stream has ended, it releases the
+// batch instead.
 func (s *getStream) finish(b *getBatch) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -243,7 +246,7 @@ func (s *getStream) Answer(out *streams.Output) {
 	}
 }
 
-// appendAnswer returns the status that GET /kv would have.
+// appendAnswer appends the read's answer to out, and returns the status that GET /kv would have.
 func (g *streamedGet) appendAnswer(out *streams.Output, source *store.Source) (status int) {
 	if k := g.found; g.err == nil && k != nil {
 		out.B = wire.AppendFound(out.B, &wire.Found{ID: g.id,
