@@ -22,7 +22,8 @@ func newUnsentVotes(cfg Config) unsentVotes {
 		pageBytes: cfg.PageBytes, largeBytes: cfg.LargeBytes, besideBytes: cfg.BesideBytes}
 }
 
-// add queues votes whose ballot belongs to the configuration voters.
+// add queues votes whose ballot belongs to the configuration voters. The acceptors of that configuration take turns by
+// slot to attach the value (see paxos.Set.Tells).
 func (u *unsentVotes) add(votes []paxos.Vote, voters *paxos.Configuration) {
 	if u.localLearner != "" {
 		u.withValues = append(u.withValues, votes...)
@@ -39,7 +40,8 @@ func (u *unsentVotes) isLarge(v paxos.Vote) bool {
 	return u.largeBytes > 0 && valueSize(&v) > u.largeBytes
 }
 
-// isLargeForMachine is isLarge for a learner that has an acceptor on its own machine.
+// isLargeForMachine is like isLarge, for a learner that has an acceptor on its own machine. The lower limit besideBytes
+// applies too, because that acceptor hands the value over in memory.
 func (u *unsentVotes) isLargeForMachine(v paxos.Vote) bool {
 	return u.isLarge(v) || u.besideBytes > 0 && valueSize(&v) > u.besideBytes
 }

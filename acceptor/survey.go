@@ -70,6 +70,8 @@ func (w *leaderWatch) noteGone(id paxos.NodeID) []lastSurvey {
 	return w.surveys
 }
 
+// handleSurvey answers a survey, and remembers it for handleGone. Learners send surveys too, and an Init at a blank
+// disk may be waiting to hear from the sender.
 func (a *Acceptor) handleSurvey(from paxos.NodeID, m paxos.Survey) {
 	a.answerSurvey(from, m)
 	a.leader.remember(from, m)

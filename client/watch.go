@@ -100,6 +100,7 @@ func (c *Client) Watch(ctx context.Context, span KeySpan, opts ...WatchOption) i
 			} else {
 				w.tlsFailures = 0
 			}
+			// If TLS has failed at every address, and none has ever answered, a retry cannot help.
 			mismatch := w.tlsFailures >= len(c.addresses) && !c.hasAnswered.Load()
 			if err != nil && (mismatch || !transient && !w.restartInitial(err)) {
 				yield(Changes{}, err)

@@ -35,8 +35,8 @@ type Replica struct {
 	isOpen          atomic.Bool  // Open has succeeded
 	proposalPool    sync.Pool    // of *proposal
 	log             *logrus.Entry
-	initial         snapshot.ChecksummedFile // the machine's state before the first command
-	initialInMemory memoryState              // see initialState
+	initial         snapshot.ChecksummedFile // the state machine's state before the first command
+	initialInMemory memoryState              // holds that state if the directory lacks the file; see initialState
 	keyLife         time.Duration
 	name            string
 	isReader        bool
@@ -47,7 +47,7 @@ type Replica struct {
 	closing          context.Context // ends when Close is called
 	beginClosing     context.CancelFunc
 
-	// These are nil while their nodes restart, and after they have stopped.
+	// The services of the replica's nodes. Each is nil while its node restarts, and after it has stopped.
 	client, learner, acceptor atomic.Pointer[service]
 
 	stopNodes context.CancelFunc
@@ -82,6 +82,7 @@ func OpenIn(env assembly.Environment, c Config, machine any) (*Replica, error) {
 	return r, nil
 }
 
+// open starts the replica's nodes, and waits until their services run. A reader has no acceptor.
 func open(env assembly.Environment, c *Config, machine any) (*Replica, error) {
 	s, warnings, err := c.settings(env.Network)
 	if err != nil {

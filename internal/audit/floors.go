@@ -6,8 +6,12 @@ import (
 	"paxos/paxos"
 )
 
+// An acceptor's floor is the slot below which it has truncated its log. This file checks floors, and the messages that
+// depend on them.
+//
 // An objection is a report that a rule was violated. Comments give the name of the rule in parentheses. A turn is one
-// iteration of the loop of a node: it writes its records, and then sends its messages.
+// iteration of the loop of a node: it writes its records, and then sends its messages. The fields floorBefore and
+// highestBefore of an acceptor are from before the current turn, and promises[0] is its oldest promise in that turn.
 
 // checkWrittenFloor checks a written floor. It must increase, all slots below it must be chosen, and enough learners
 // must have those slots in their second newest snapshot (below-floor).

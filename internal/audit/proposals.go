@@ -3,7 +3,8 @@ package audit
 import "paxos/paxos"
 
 // An objection is a report that a rule was violated. Comments give the name of the rule in parentheses. A set of
-// acceptors is a uint64 with one bit for each. Two proposals have equal values if their fields canonical are equal.
+// acceptors is a uint64 with one bit for each. A slot lists its proposals with the highest ballot first. A proposal's
+// field canonical points to the slot's first proposal of the same value, so comparing these pointers compares values.
 
 // ballotUse records which process uses a ballot, and whether it has proposed under that ballot.
 type ballotUse struct {
@@ -41,6 +42,8 @@ func (j *Judge) checkBallotUse(p *process, b paxos.Ballot, proposing bool) {
 	}
 }
 
+// checkAccept records the proposals of an Accept, and checks that each new one is safe (safe-proposal). That check
+// needs Options.Live, with which the judge sees all events in their real order.
 func (j *Judge) checkAccept(p *process, m paxos.Accept) {
 	j.checkBallotUse(p, m.Ballot, true)
 	j.checkClaim(p, leaderClaim, m.Chosen)

@@ -119,7 +119,7 @@ func readStart(path string) (s Start, acceptor bool, err error) {
 	if s, err = f.decodeStart(payload); err != nil {
 		return s, false, err
 	}
-	kind, _, _ = f.read() // feed reports any error
+	kind, _, _ = f.read() // judgeTrace reports any error
 	return s, kind == frameFound, nil
 }
 

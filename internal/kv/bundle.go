@@ -167,7 +167,9 @@ func (l Limits) checkBundle(body []byte) error {
 // follows.
 const bundleVersion = 2
 
-// applyBundle applies the parts in order, and returns the bundle's encoded result.
+// applyBundle applies the parts in order, and returns the bundle's encoded result. An update whose condition holds, and
+// whose caller needs no check of rights, is applied as a plain put, which saves decoding it. Any other update is
+// decoded, and applied as a transaction.
 func (m *Machine) applyBundle(at paxos.Outcome, parts []part) []byte {
 	b := append(m.results[:0], bundleVersion)
 	for i := range parts {

@@ -111,6 +111,7 @@ func (l Limits) orDefaults() Limits {
 	return l
 }
 
+// check validates a decoded command against the limits.
 func (l Limits) check(o any) error {
 	switch o := o.(type) {
 	case appendValue:

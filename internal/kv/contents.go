@@ -43,7 +43,9 @@ type Counter struct {
 // parsedBytes is how much of a record a Counter parses. That covers a header, and a change up to the end of its key.
 const parsedBytes = maxPlainKey + 1<<10
 
-// Write implements io.Writer.
+// Write implements io.Writer. It parses the beginning of each record, and skips the rest. If p ends within such a
+// beginning, Write keeps those bytes in c.pending, and adds later bytes in growing steps until the record can be
+// parsed.
 func (c *Counter) Write(p []byte) (int, error) {
 	size := len(p)
 	for {

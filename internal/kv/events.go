@@ -70,6 +70,8 @@ func (u UserView) ReadableEvents(from Revision, page EventPage, maxBytes int) (e
 	return u.eventsOf(steps, &page), next, true
 }
 
+// events returns a page of the events whose keys satisfy has. It fails if the watch begins before an import into s (see
+// Skip), because the revision from may then be one of the other store.
 func (u UserView) events(from Revision, s Span, page *EventPage,
 	has func(key string) bool) ([]Event, Revision, *Failure) {
 	if first := u.view.WatchableFrom(s); from < first && first > u.view.compacted {
@@ -81,6 +83,10 @@ func (u UserView) events(from Revision, s Span, page *EventPage,
 }
 
 // selectSteps returns the steps of a page, and the revision at which the next page begins. It reads no value.
+//
+// A page normally ends with a revision. If page.Position is set, and a revision would take the page more than pageSlack
+// beyond page.Bytes, the page ends before that revision. If that would leave the page empty, it ends within the
+// revision, and page.Position says where to continue.
 func (v *View) selectSteps(from Revision, page *EventPage, wanted func(*step) bool) ([]*step, Revision, *Failure) {
 	if from < v.compacted {
 		return nil, 0, failure(FailCompacted, "what was before revision %d is compacted; %d is asked for", v.compacted,

@@ -8,9 +8,9 @@ import (
 	"paxos/paxos"
 )
 
-// All learners have the same state, so they would all run out of memory at the same slot. A refusal before the log
-// cannot prevent that: many commands are in flight, and a command of a few bytes can copy a large list. So each learner
-// states its limit in the log, and the state machine itself refuses what would exceed the lowest limit.
+// All learners have the same state, so they would all run out of memory at the same slot. Refusing commands before they
+// are proposed cannot prevent that: many commands are in flight, and a command of a few bytes can copy a large list. So
+// each learner states its limit in the log, and the state machine itself refuses what would exceed the lowest limit.
 
 // Limit says how large a state a learner can hold. Only learners propose it. It needs the cluster version
 // paxos.LimitVersion.
@@ -106,7 +106,9 @@ func (v *View) mayLimit(learner paxos.NodeID) bool {
 	return v.Version() >= paxos.LimitVersion && c != nil && c.ListsLearner(learner)
 }
 
-// Announce returns the command by which a learner states its limit, or nil if there is no need.
+// Announce returns the command by which a learner states its limit. It returns nil if the log already has that limit,
+// or if the limit would have no effect. The first limit also waits until the values are on disk, or the state has
+// announceBytes or half of the limit.
 func (m *Machine) Announce(own Limit) []byte {
 	own.Compacts = own.Compacts && own.Bytes > 0 && m.Version() >= paxos.CompactionVersion
 	if !m.onDisk || own.Bytes == 0 {

@@ -129,6 +129,8 @@ func (s *store) holder(q Queue, name string, visits *int) (first *change) {
 	return first
 }
 
+// acquire adds a place for a's lease to a queue, unless the lease has one already. It grants the lease if that does not
+// exist. It refuses a queue that has a key which is not named after its lease.
 func (v *View) acquire(a Acquire) Result {
 	prefix := a.Queue.prefix(a.Name)
 	if !isQueueName(a.Name) {
@@ -195,6 +197,8 @@ func (s *store) findPlace(q Queue, name string, token Revision) (c *change, ahea
 	return c, s.countAhead(q, name, c)
 }
 
+// release removes the place with r's token. It also ends a lease that acquire has granted, if the lease has no other
+// key.
 func (v *View) release(r Release) Result {
 	c, ahead := v.findPlace(r.Queue, r.Name, r.Token)
 	if c == nil {

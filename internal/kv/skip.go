@@ -27,8 +27,8 @@ const (
 	maxSkipBytes = 16 << 10
 )
 
-// gap records a Skip: the revisions above from, up to and including to, have no changes. A revision counts as used
-// unless it lies strictly between from and to.
+// gap records a Skip: the revisions above from, up to and including to, have no changes. The revisions strictly between
+// from and to are skipped: the store never had them. All other revisions are called used.
 type gap struct {
 	from, to Revision
 	spans    []Span
@@ -78,7 +78,7 @@ func (list gaps) end() Revision {
 	return list[len(list)-1].to
 }
 
-// countUsed counts the revisions above first and up to last. A gap counts as one.
+// countUsed counts the used revisions above first and up to last. So a gap counts as one revision.
 func (list gaps) countUsed(first, last Revision) uint64 {
 	n := last - first
 	for _, g := range list {

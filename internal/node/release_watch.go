@@ -32,6 +32,10 @@ type ReleaseWatch struct {
 
 // Judge takes the latest reports on all other learners. It returns true if no earlier release holds the cluster back,
 // false if it needs further reports, and an error if the node must exit.
+//
+// The node must exit if a learner of an earlier release has caught up, and the cluster's version has then stayed too
+// low, without rising, for ReleaseGrace. A learner that does not answer is awaited for at most ReleaseGrace, and only
+// if it has a stream or was that old learner.
 func (w *ReleaseWatch) Judge(reports []LearnerReport, now time.Time) (isClear bool, _ error) {
 	if w.lastSeenOld.IsZero() {
 		w.lastSeenOld = now

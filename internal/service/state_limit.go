@@ -11,14 +11,15 @@ import (
 	"paxos/internal/kv"
 )
 
-// These are shares of the state's limit, in percent.
+// These bound the history, the old revisions of the keys. They are shares of the state's limit, in percent.
 const (
 	maxHistoryPercent = 50
 	minHistoryPercent = 2
 	fillPercent       = 90 // history may fill the state up to this share
 )
 
-// While its disk is low on space, a learner limits the history to 1/lowDiskHistoryDivisor of its reserve.
+// While its disk is low on space, a learner limits the history to 1/lowDiskHistoryDivisor of its reserve, the space on
+// its disk that must stay free.
 const lowDiskHistoryDivisor = 32
 
 // stateLimit tracks a learner's limits on the size of the state. The learner proposes its limit to the log, and the
@@ -60,7 +61,8 @@ func (l *stateLimit) history(machine *kv.Machine, wanted kv.History) kv.History 
 	sizes, disk := machine.Sizes(), machine.DiskRoom()
 	limit := historyWithin(l.inForce(machine).Bytes, max(sizes.ChargedBytes, sizes.StateBytes)-sizes.HistoryBytes)
 	if machine.OnDisk() {
-		// kv.History.Bytes also counts the values, which take no memory now. Their share is assumed to stay the same.
+		// wanted.Bytes also counts the history's values, which are on disk and take no memory. So scale the limit on
+		// memory by the present ratio of the history with values to the history without them.
 		withValues := float64(limit) * float64(machine.HistoryBytes()+1) / float64(sizes.HistoryBytes+1)
 		limit = int(min(withValues, float64(historyWithin(disk.Limit, disk.Used-disk.History))))
 	}

@@ -20,7 +20,8 @@ import (
 )
 
 // This file keeps a learner's packs within its volume, the file system of its data directory. A save is a snapshot,
-// which writes new values to packs and frees old ones. The keeper is the part of the node that writes the snapshots.
+// which writes new values to packs and frees old ones. The keeper is the part of the node that writes the snapshots. In
+// a cluster with few learners, each keeps a second copy of every pack, its twin (see packs.Copies).
 
 const (
 	volumeEvery  = time.Second // how often the volume is checked
@@ -32,8 +33,9 @@ const (
 	growthDivisor = 4
 	// Some file systems report a size that fluctuates. A new limit is announced only if it differs by 1/jitterDivisor.
 	jitterDivisor = 32
-	// A learner reserves room for the log of eight saves, which is --snapshot-bytes, but at most 1/reserveDivisor of
-	// its usable space. It needs that room to save deletions, and to copy the live values out of a pack.
+	// A learner keeps a reserve of free space. Its size is --snapshot-bytes, which is the log of eight saves, for each
+	// copy of the packs, but at most 1/reserveDivisor of the usable space. The learner needs that room to save
+	// deletions, and to copy the live values out of a pack.
 	reserveDivisor = 8
 	// Writes resume when the free room exceeds the reserve by 1/resumeDivisor.
 	resumeDivisor = 4
@@ -41,7 +43,8 @@ const (
 	releaseBytes = 16 << 20
 )
 
-// watchVolume keeps a learner's packs within its volume, until ctx ends.
+// watchVolume keeps a learner's packs within its volume, until ctx ends. Every volumeEvery it updates the learner's
+// limit and its lost keys, and asks for an extra save if that would repair the packs, or free space.
 func (n *storeNode) watchVolume(ctx context.Context) {
 	m, files := n.stateMachine, &budget.Hold{Account: n.Budget.Files, Caller: "packs"}
 	defer files.Release()
@@ -77,6 +80,9 @@ func (n *storeNode) watchVolume(ctx context.Context) {
 
 // fitVolume derives the learner's limit from its volume, and records whether space is low. noRoom says that the last
 // snapshot did not fit. It runs in the loop.
+//
+// Unless the settings name a limit, the learners on one volume get equal shares. Space is low if less than the reserve
+// is free. That stops the cluster's writes only if the acceptors need this learner's snapshots to truncate their logs.
 func (n *storeNode) fitVolume(space wal.Space, noRoom bool) {
 	m, s := n.stateMachine, n.Settings
 	space = cmp.Or(space, wal.Space{Free: unknownBytes})
@@ -106,7 +112,8 @@ func (n *storeNode) fitVolume(space wal.Space, noRoom bool) {
 	}
 	m.free, m.isDiskLow, m.limit.shortage = space.Free, m.OnDisk() && (noRoom || space.Free < needed), ""
 	l := n.Role.Learner
-	// A learner that needs a transfer could not apply the deletions that end a shortage, so it must not stop writes.
+	// A learner that needs another learner's snapshot could not apply the deletions that end a shortage, so it must not
+	// stop writes.
 	if l.NoteShortage(m.isDiskLow); m.isDiskLow && l.IsNeeded() && l.Behind() == 0 {
 		m.limit.shortage = fmt.Sprintf("the disk of %s has too little room to save values: %s has %d of %d bytes "+
 			"free; delete keys and compact, remove other files, or enlarge the disk", s.ID, s.Data, space.Free, size)

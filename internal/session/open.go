@@ -48,8 +48,8 @@ func (s *Session) settleOpening(o paxos.Outcome) bool {
 	return true
 }
 
-// reopen starts a new session after the learners expired this one. Commands that were already sent
-// keep their names; the others move to the new session.
+// reopen starts a new session after the learners expired this one. Commands that were already sent, and so have
+// Admitted set, keep their names. The other commands for which a user waits move to the new session.
 func (s *Session) reopen() {
 	if s.cfg.Open == nil || !s.open {
 		return

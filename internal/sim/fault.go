@@ -181,7 +181,8 @@ var (
 	errSpace = fmt.Errorf("the disk is full: %w", syscall.ENOSPC)
 )
 
-// faultDisk makes a future operation of a disk fail, if f is a disk fault. It reports whether f had a target.
+// faultDisk makes a future operation of a disk fail, if f is a disk fault. It reports whether f had a target. A disk
+// that is already set to fail (World.diskArmed) gets no second failure, but may still stall or be almost full.
 func (w *World) faultDisk(f *Fault, h *host, effects *faultEffects) bool {
 	if h.disk == nil || h.diskLost || w.diskArmed[h.number] && f.Kind != Stall && f.Kind != AlmostFull {
 		return false
@@ -304,7 +305,9 @@ func (w *World) watchDiskLimit(p *process) {
 	}
 }
 
-// faultNetwork cuts or slows links, if f is a network fault. It reports whether any link is affected.
+// faultNetwork cuts or slows links, if f is a network fault. It reports whether any link is affected. A fault of one
+// link lies between h and another host that h talks to. Split and Bridge divide the groups of hosts into two sides by
+// the bits of Fault.Dice, and with Bridge the group of h still reaches both sides.
 func (w *World) faultNetwork(f *Fault, h *host, effects *faultEffects) bool {
 	other := w.hosts[f.Other%len(w.hosts)]
 	for i := range w.hosts {

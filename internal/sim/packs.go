@@ -23,7 +23,7 @@ import (
 // A shelf alters the views (states) that it saves, so two learners must never share a view. They do share the state
 // from which a restored cluster begins, but its values are in memory, and kv.MoveValues copies them.
 type Packs struct {
-	// After is how many slots a learner applies before it proposes the move.
+	// After is how many slots a learner applies before it proposes to move the values to disk.
 	After paxos.Slot `json:"after"`
 	// Bytes is the size of a full pack.
 	Bytes int64 `json:"bytes"`
@@ -33,7 +33,8 @@ type Packs struct {
 	Spare paxos.Number `json:"spare"`
 }
 
-// drawPacks makes the scenario move its values to tiny packs at a random slot.
+// drawPacks makes the scenario move its values to tiny packs at a random slot. If the scenario may lose a learner's
+// disk, drawPacks also flips a bit on one, in the second half of the phase with faults (Scenario.Safety).
 func (s *Scenario) drawPacks() {
 	d := rand.New(rand.NewPCG(s.Seed, 0x9ac5))
 	s.SnapshotSlots = min(s.SnapshotSlots, uint64(oneOf(d, 4, 15, 40)))

@@ -35,7 +35,8 @@ func (w *World) saveDiskImage() {
 	}
 }
 
-// rollBackDisk ends a world by replacing a disk with its saved image, and checks that the other nodes notice.
+// rollBackDisk ends a world by replacing a disk with its saved image, and checks that the other nodes notice. Only the
+// witnesses must notice: the processes that know their cluster, and have run long enough to have heard the acceptor.
 func (w *World) rollBackDisk() {
 	if w.image == nil || len(w.image.host.processes) == 0 {
 		return

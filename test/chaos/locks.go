@@ -118,7 +118,8 @@ func (c *cluster) outcomeOf(err error) outcome {
 	return unknown
 }
 
-// holdAndSleep is a user of plain HTTP that never renews its lease.
+// holdAndSleep is a user of plain HTTP that never renews its lease. After its first write it releases the lock, writes
+// again just as the lease expires, or writes after it has lost the lock.
 func (l *rotatingLock) holdAndSleep(ctx context.Context, u *user) {
 	for n := 0; ctx.Err() == nil; n++ {
 		lock, call := l.currentName(), u.rec.now()

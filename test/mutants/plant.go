@@ -50,7 +50,7 @@ func (m Mutant) Plant(root, dir string) (overlay string, err error) {
 	return overlay, os.WriteFile(overlay, text, 0o644)
 }
 
-// Build builds a program of the repository at root into the file to. overlay is the file for -overlay, or "".
+// Build builds a program of the repository at root into the file output. overlay is the file for -overlay, or "".
 func Build(ctx context.Context, root, overlay, program, output string) error {
 	args := []string{"build", "-o", output}
 	if overlay != "" {

@@ -28,7 +28,9 @@ func QuestionOf(votes []paxos.Vote) (q Question) {
 	return q
 }
 
-// Testimony answers a Question. It describes one moment, and all of it except Reserved is durable.
+// Testimony answers a Question. It describes one moment, and all of it except Reserved is durable. The acceptor has
+// truncated its log below Floor, Highest is its highest slot with a vote, and Time is the latest log time of any value
+// that it has accepted.
 type Testimony struct {
 	// Disk is zero if the acceptor may not vote.
 	Disk    paxos.StoreOf `json:"disk"`

@@ -45,7 +45,9 @@ func (st Status) LacksRoom() bool {
 	return st.Leader != "" && withRoom < needed
 }
 
-// CountsOn reports whether Quorum.Tolerated counts an acceptor as working.
+// CountsOn reports whether Quorum.Tolerated, the number of further acceptors that may fail, counts an acceptor as
+// working. While there is a leader, it does not count an acceptor with a full disk, nor one that has a problem
+// (Node.Why) and does not answer the leader.
 func (e *Explanation) CountsOn(id paxos.NodeID) bool {
 	return !slices.ContainsFunc(e.Acceptors, func(x Node) bool {
 		return x.ID == id && e.leader() != nil && (x.diskFull || x.Why != "" && !x.SeenBy[e.Leader].Answering)
@@ -86,7 +88,8 @@ func (e *Explanation) BlockingLearners(machines []string) (full []paxos.NodeID) 
 // openingDiskSuffix is appended to the Problem of a node for which isOpeningDisk returns true.
 const openingDiskSuffix = " (its machine runs: it reads its directory, or waits for room on a full disk)"
 
-// isOpeningDisk reports whether the port of a node with a disk is closed, while its machine answers.
+// isOpeningDisk reports whether an acceptor or a learner seems to be still opening its disk: its port is closed, but
+// another node of its machine answers.
 func (st Status) isOpeningDisk(n NodeStatus) bool {
 	isNeighbour := func(other NodeStatus) bool { return other.Health != nil && other.ID.Machine() == n.ID.Machine() }
 	return (n.Role == paxos.AcceptorRole || n.Role == paxos.LearnerRole) && n.ID.Machine() != "" &&

@@ -44,7 +44,7 @@ func (f *Faults) Post(ctx context.Context, id paxos.NodeID, path string, body, t
 }
 
 // loseDisk kills an acceptor, deletes its directory and starts it again. It refuses unless all acceptors vote and the
-// others still form a quorum: only then do they have everything that was chosen.
+// others still form a quorum, of the larger size (Set.Lead): only then do they have everything that was chosen.
 func (c *Cluster) loseDisk(ctx context.Context, id paxos.NodeID) error {
 	_, m, err := c.membership(ctx)
 	if err != nil {

@@ -58,7 +58,8 @@ type Change struct {
 	lastSubmitted bool // the last step of this change is in the log
 }
 
-// WantedMembers returns the wanted members: a copy of the current members, changed by edit.
+// WantedMembers returns the wanted members: a copy of the current members, changed by edit. If the number of acceptors
+// changes, it resets the quorum sizes to 0, which stands for a majority.
 func (c *Change) WantedMembers(ctx context.Context, edit func(*api.MemberChange) error) (api.MemberChange, error) {
 	now := c.Current.Configuration
 	want := api.MemberChange{Acceptors: now.Acceptors(), Learners: slices.Clone(now.Learners),
@@ -121,7 +122,8 @@ func (c *Change) Run(ctx context.Context, want api.MemberChange) error {
 	return nil
 }
 
-// submitStep submits the next step and waits until it is complete.
+// submitStep submits the next step and waits until it is complete. It first waits up to NewcomerTimeout for a learner
+// to see the step's newcomers. initial is the configuration at the start of Run.
 func (c *Change) submitStep(ctx context.Context, want *api.MemberChange, initial *paxos.Configuration) error {
 	startTime, before := time.Now(), c.Current.Configuration
 	step, rest := c.nextStep(want, initial), c.remaining(want, initial)

@@ -189,7 +189,8 @@ func (c *changesCmd) chooseSpan(ctx context.Context, a *openPlace, from time.Tim
 	return selection{s, s.BaseAt(from), last}, err
 }
 
-// replay applies a selection's log to its base, and keeps no result.
+// replay applies the log of the selection that pick returns to its base, and discards the resulting state. It passes
+// the state machine and its previous revision to changed, for each slot that changes the store.
 func (l *loader) replay(ctx context.Context, a *openPlace,
 	pick func(context.Context, *openPlace) (selection, error),
 	changed func(*kv.Machine, kv.Revision) error) error {

@@ -52,7 +52,9 @@ func (w *Writer) Write(e Entry) error {
 	return err
 }
 
-// writePending writes the line of the previous key, now that it is known whether that is the last one.
+// writePending writes the line of the previous key, now that it is known whether that is the last one. A Reader refuses
+// a file whose values all look like base64, because it may be an excerpt of another store's dump. So the first line at
+// which the file would look like that gets textMark.
 func (w *Writer) writePending(isLast bool) error {
 	e := w.pending
 	if w.pending = nil; e == nil {
@@ -115,7 +117,8 @@ func (w *Writer) Flush() error {
 	return w.out.Flush()
 }
 
-// csvRow returns the CSV cells of a key.
+// csvRow returns the CSV cells of a key: the key, its value, and the encoding of these two. The encoding is "" if both
+// are plain text that a spreadsheet leaves unchanged.
 func csvRow(e Entry) []string {
 	switch {
 	case !utf8.ValidString(e.Key):
@@ -132,7 +135,8 @@ func base64Cell(bytes string) string {
 	return encodeCell(base64.StdEncoding.EncodeToString([]byte(bytes)))
 }
 
-// encodeCell returns the cell for a text, in a row that has an encoding.
+// encodeCell returns the cell for a text, in a row that has an encoding. A text that a spreadsheet would change, or
+// that begins with a quotation mark, becomes a JSON string.
 func encodeCell(text string) string {
 	if isSpreadsheetSafe(text) && !strings.HasPrefix(text, `"`) {
 		return text

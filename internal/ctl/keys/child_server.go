@@ -56,6 +56,7 @@ func runServer(ctx context.Context, env *cli.Env, program []string, beforeStop f
 		// end paxosctl, and with it the server.
 		env.TakeSignals(make(chan os.Signal, 1), syscall.SIGPIPE)
 	}
+	// On Linux the kernel kills the server when the thread that started it ends (see guard.Attributes).
 	runtime.LockOSThread()
 	defer runtime.UnlockOSThread()
 	if err := s.start(); err != nil {

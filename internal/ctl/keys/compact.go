@@ -13,6 +13,7 @@ import (
 	"paxos/paxos"
 )
 
+// Compact returns the command compact.
 func Compact(env *cli.Env) *cobra.Command {
 	var keep uint64
 	cmd := &cobra.Command{

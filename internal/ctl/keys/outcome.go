@@ -17,6 +17,7 @@ func addKeyFlag(cmd *cobra.Command, isKey *bool) {
 	cmd.Flags().BoolVar(isKey, "key", false, "treat the argument as a key")
 }
 
+// Outcome returns the command outcome.
 func Outcome(env *cli.Env) *cobra.Command {
 	var isKey bool
 	cmd := &cobra.Command{
@@ -90,6 +91,7 @@ func outcomeArgs(name string, isKey bool) string {
 	return human.Quote(name)
 }
 
+// Burn returns the command burn.
 func Burn(env *cli.Env) *cobra.Command {
 	var isKey bool
 	cmd := &cobra.Command{

@@ -13,7 +13,11 @@ import (
 	"paxos/internal/store/catalog"
 )
 
-// These are the reasons for which paxosctl restore --prefix leaves out keys of its source, as shown to the user.
+// These are the reasons for which paxosctl restore --prefix leaves out keys of its source, as shown to the user. The
+// source is the earlier state from which the keys are restored.
+//
+// whyUnblocked is for keys whose values were lost to disk damage, and which the restore has sent to learners that
+// waited for them. The commands that these learners apply next may change the keys, and a write would undo that.
 const (
 	whyReserved   = "only the store writes below values/, locks/ and elections/"
 	whyLeased     = "Consul's sessions, reports of TTL checks and services with a lease end with their leases"
@@ -22,7 +26,8 @@ const (
 	whyLeaseEnded = "their leases have ended"
 )
 
-// countReserved counts the keys that have a selected prefix, but that only the store itself may write.
+// countReserved counts the keys that have a selected prefix, but that only the store itself may write. If one of two
+// prefixes begins with the other, the longer one, which sorts last, covers the keys that have both.
 func (s *Selection) countReserved(state *kv.View) (n int) {
 	for _, reserved := range cli.ReservedPrefixes {
 		var spans []kv.Span
@@ -41,8 +46,8 @@ func (s *Selection) countReserved(state *kv.View) (n int) {
 	return n
 }
 
-// catalogKeys returns the selected keys of the catalog of services, which are annotations. It leaves out the
-// annotations that have a lease, and counts them.
+// catalogKeys returns the selected keys of the catalog of services, which are annotations (hidden keys). It leaves out
+// the annotations that have a lease, and counts them.
 func (s *Selection) catalogKeys(state *kv.View) (keys []kv.KeyValue, leased int) {
 	if !s.hasCatalog() {
 		return nil, 0

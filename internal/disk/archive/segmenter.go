@@ -22,14 +22,17 @@ type checkpoint struct {
 	time time.Time
 }
 
-// timedPage is a page of the log, with the times at which it was requested and at which it arrived.
+// timedPage is a page of the log, with the times at which it was requested and at which it arrived. Its Watermark is
+// the first slot that the learner has not applied. IsLatest means that a quorum confirmed the watermark after the
+// request.
 type timedPage struct {
 	api.LogPage
 	asked, arrived time.Time
 }
 
 // segmenter turns pages of the log into segments, the archive's files of consecutive entries. A segment without entries
-// is a mark, which records that the log was idle. The segmenter does no I/O, and reads no clock.
+// is a mark, which records that the log was idle. The segmenter does no I/O, and reads no clock. Its field bytes is the
+// size of the open segment's values, and reached is the latest checkpoint.
 type segmenter struct {
 	open      Segment   // the segment that entries are added to
 	openedAt  time.Time // when open got its first entry
@@ -56,6 +59,7 @@ func segmenterAt(timeline Timeline, page timedPage) *segmenter {
 
 func roundDown(t time.Time) time.Time { return time.UnixMilli(t.UnixMilli()) }
 
+// roundUp returns the first whole millisecond after t.
 func roundUp(t time.Time) time.Time { return time.UnixMilli(t.UnixMilli() + 1) }
 
 // historyUpTo returns a history that ends with slot and has only that slot's era. It returns nil if h does not cover
@@ -121,6 +125,7 @@ func (t *segmenter) add(page timedPage) error {
 	return nil
 }
 
+// noteHistory sets the history of the open segment, if h covers the segment's last slot.
 func (t *segmenter) noteHistory(h *paxos.History) {
 	if h = historyUpTo(h, t.open.Last); h != nil {
 		t.open.History = h
@@ -130,8 +135,8 @@ func (t *segmenter) noteHistory(h *paxos.History) {
 // timeError allows for the granularity of the ticks in which the leader and the learner count log time.
 const timeError = 100 * time.Millisecond
 
-// isDue reports whether to close the open segment. awaited is the last slot of a base (a full backup) that is
-// waiting for the log to be stored.
+// isDue reports whether to close the open segment: it has been open for the time every, it is large, or it includes
+// awaitedSlot. That is the last slot of a base (a full backup) that is waiting for the log to be stored.
 func (t *segmenter) isDue(now time.Time, every time.Duration, awaitedSlot paxos.Slot) bool {
 	s := &t.open
 	return len(s.Entries) > 0 &&

@@ -33,7 +33,8 @@ type Base struct {
 	Bytes  int64
 }
 
-// Holding describes what a source holds. It is the planner's only input.
+// Holding describes what a source holds. It is the only input of the planner, which decides from which sources the
+// state is rebuilt.
 type Holding struct {
 	Name    string
 	Cluster paxos.ClusterID

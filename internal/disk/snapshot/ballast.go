@@ -66,8 +66,8 @@ func (k *Keeper) dropBallast() error {
 	return k.remove([]string{ballastName})
 }
 
-// resizeBallast resizes the ballast in proportion to the snapshots and packs. It grows only as far as the disk has
-// room.
+// resizeBallast resizes the ballast in proportion to the snapshots and packs. The wanted size may always fall, but
+// rises only while the disk has ample room (ballastMargin). The file then gets the wanted size, as far as that fits.
 func (k *Keeper) resizeBallast() error {
 	b, files := &k.ballast, k.stats.diskBytes.Load()
 	room, err := k.room()

@@ -83,7 +83,8 @@ func ReadFiles(payload io.Reader) (files []File, body io.Reader, err error) {
 	return files, in.Rest(), err
 }
 
-// readRoot verifies a root's own file, and passes its parts to use. Damage takes precedence over an error from use.
+// readRoot verifies a root's own file, and passes the list of data files and the body to use. It reads the file to its
+// end even if use fails, because damage takes precedence over an error from use.
 func readRoot(from io.Reader, name string, use func(files []File, body io.Reader) error) (*rootInfo, error) {
 	s, err := newChunkReader(from, name, sha256.New())
 	if err != nil {
@@ -122,8 +123,8 @@ func loadRoot(from io.Reader, name string, slot paxos.Slot, load loadFunc) (info
 	return info, root, err
 }
 
-// verifyRoot is the part of verifyFile for a root. If decode is set, it loads the state, and makes the root the shelf's
-// newest.
+// verifyRoot is the part of verifyFile for a root: it checks the root and its data files, and sets w.root. If decode is
+// set, it also loads and returns the state, and makes the root the shelf's newest.
 func (k *Keeper) verifyRoot(from io.Reader, w *keptFile, decode bool) (_ paxos.State, err error) {
 	name := k.path(rootName(w.slot))
 	if k.opts.Shelf == nil {
@@ -141,8 +142,9 @@ func (k *Keeper) verifyRoot(from io.Reader, w *keptFile, decode bool) (_ paxos.S
 	return root.State(), nil
 }
 
-// undoFirstSave removes the shelf's files if Open has found a snapshot, but no root and no transfer. Each interrupted
-// save of a first root would otherwise leave a whole state behind, until no further attempt fits.
+// undoFirstSave removes the shelf's files if Open has found an ordinary snapshot, but no root and no download from
+// another learner. The files then come from an interrupted save of the first root. Each such save would otherwise leave
+// a whole state behind, until no further attempt fits.
 func (k *Keeper) undoFirstSave() error {
 	shelf, ok := k.opts.Shelf.(Importer)
 	if !ok || len(k.kept) == 0 || k.kept[0].root != nil || len(k.unusable) > 0 || k.incoming != nil {

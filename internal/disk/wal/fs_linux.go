@@ -44,7 +44,8 @@ func SpaceOf(dir string) (Space, error) {
 	return space, nil
 }
 
-// bootID distinguishes hosts whose disks are copies of one image.
+// bootID returns the kernel's random id of this boot. It is part of Space.Volume, because hosts whose disks are copies
+// of one image have equal file system ids.
 var bootID = sync.OnceValue(func() string {
 	id, _ := os.ReadFile("/proc/sys/kernel/random/boot_id") // without it, Space.Volume stays empty
 	return string(id)

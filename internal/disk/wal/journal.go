@@ -215,7 +215,9 @@ func (j *Journal) fail(err error) error {
 	return j.err
 }
 
-// flush writes and syncs the pending batch, even if it is empty.
+// flush writes and syncs the pending batch, even if it is empty. It rolls to the next segment if the batch does not
+// fit. A preparation fills its segment slowly in the background, so flush tells it to hurry (endSlowFill) once three
+// quarters of the current segment are used.
 func (j *Journal) flush() error {
 	j.pollPreparation()
 	if j.prepareErr != nil {

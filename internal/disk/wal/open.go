@@ -84,6 +84,8 @@ type recovery struct {
 	oldest     uint64
 }
 
+// list finds the segments and the unfinished segments in the directory. A directory without segments is damaged, unless
+// Options.Create is set.
 func (r *recovery) list() error {
 	names, err := r.fs.ReadDir(r.dir)
 	if err != nil && !errors.Is(err, fs.ErrNotExist) {
@@ -150,6 +152,8 @@ func (r *recovery) recover(replayRecord func(kind byte, payload []byte) error) e
 	return r.checkComplete()
 }
 
+// scanSegments verifies the batches of consecutive segments, and passes each complete batch to visit, which may be nil.
+// The scanner that it returns has the last complete batch, and the start of a torn one.
 func (r *recovery) scanSegments(numbers []uint64, visit func(*scannedBatch) error) (*scanner, error) {
 	s := &scanner{seed: r.binding.seed(), visit: visit}
 	if numbers[0] == 1 {

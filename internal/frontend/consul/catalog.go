@@ -59,8 +59,11 @@ var catalogRoutes = []catalogRoute{
 	{"agent/health/service/name/*", callersNode, (*listing).healthByName, catalog.OfHealth, nil},
 }
 
+// watchedNodes is the watchedValue of the list of nodes: the nodes that the request selects.
 func watchedNodes(l *listing) any { return convertAndFilter(l, l.nodes, toNodeJSON) }
 
+// watchedChecks is the watchedValue of the checks in one state. It omits their output, so that a change of only the
+// output wakes no reader.
 func watchedChecks(l *listing) any {
 	return convertAndFilter(l, l.checksInState(), func(c checkJSON) checkJSON {
 		c.Output = ""
@@ -80,7 +83,9 @@ func (s *Server) addCatalogRoutes() {
 	}, maxOtherBodyBytes)
 }
 
-// readCatalog answers a read. A user who may not read all services gets only the permitted ones.
+// readCatalog answers a read. A user who may not read all services gets only the permitted ones. If the parameter hash
+// equals the hash of the answer, the caller has that answer already, and readCatalog waits for a different one until
+// the deadline.
 func (s *Server) readCatalog(ctx context.Context, r *request, route catalogRoute) (answer, error) {
 	filter, filterErr := parseFilter(r.query.Get("filter"))
 	options, optionsErr := r.readOptions()

@@ -16,9 +16,9 @@ import (
 //	its kv.Lasting annotation  extras  the holder's; when that ends, the state machine puts it again without one
 //	its kv.Leased annotation   none    the holder's delay lease, which ends LockDelay after the other
 //
-// The holder is the Consul session that has locked the key. The second key exists only if the key has flags or was ever
-// locked. The third is the guard, which implements Consul's lock delay: while it exists, no other session gets the
-// lock.
+// The holder is the Consul session that has locked the key, and the holder's Behavior says whether its keys are deleted
+// when it ends. The second key exists only if the key has flags or was ever locked. The third is the guard, which
+// implements Consul's lock delay: while it exists, no other session gets the lock.
 
 // entry is a key as Consul shows it. It exists if CreateIndex is not 0.
 type entry struct {

@@ -12,8 +12,9 @@ import (
 	"paxos/internal/store/query"
 )
 
-// freshness returns how old the answer to a request may be: MaxAge normally, and OutageAge while there is no quorum.
-// flat.KnownAge as a bound, and flat.CaughtUp as a result, allow any learner that has caught up at least once.
+// freshness returns how old the answer to a request may be: MaxAge normally, and OutageAge while there is no quorum. A
+// read is linearizable unless it has the parameter stale or max_stale. Then max_stale and the header Cache-Control each
+// bound the age. Without either, the bound is flat.KnownAge, which admits any learner that has caught up at least once.
 func (r *request) freshness() (flat.Freshness, error) {
 	mode, err := r.oneOf("consistent", "stale")
 	if err != nil {
@@ -33,7 +34,7 @@ func (r *request) freshness() (flat.Freshness, error) {
 }
 
 // cacheControl returns the bounds in the header Cache-Control. As in Consul, the header applies only if the request has
-// the parameter cached.
+// the parameter cached. Otherwise the result is flat.CaughtUp, in which both ages are flat.KnownAge.
 func (r *request) cacheControl() (flat.Freshness, error) {
 	if !r.query.Has("cached") {
 		return flat.CaughtUp, nil

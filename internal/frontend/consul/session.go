@@ -103,7 +103,8 @@ func (d *lockDelay) UnmarshalJSON(b []byte) (err error) {
 	return nil
 }
 
-// parseSession returns the options in the body of a request, and the TTL of the session's lease.
+// parseSession returns the options in the body of a request, and the TTL of the session's lease. A session without a
+// TTL gets the longest lease that still lets its delay lease end later.
 func (s *Server) parseSession(body []byte) (o sessionOptions, leaseTTL time.Duration, _ error) {
 	o.LockDelay = lockDelay(defaultLockDelay)
 	if len(bytes.TrimSpace(body)) > 0 {

@@ -59,8 +59,9 @@ func (e Environment) readRule(s *config.Settings) (tlsnet.Rule, error) {
 	return tlsnet.ParseRule(string(text))
 }
 
-// persistTLSRule logs each new TLS rule, and saves the rules that the cluster has agreed on, until ctx ends. The node
-// must have a certificate.
+// persistTLSRule logs each new TLS rule, and saves the rules that the cluster has agreed on, until ctx ends. A rule
+// from this process's own flag is agreed only once another process has adopted it, or if no other process is a member.
+// The node must have a certificate.
 func (r *instance) persistTLSRule(ctx context.Context) {
 	s := r.settings
 	logged, failing := s.TLS.Require, false

@@ -108,6 +108,8 @@ func (r *reader) readFlags(set *pflag.FlagSet) (first error) {
 	return first
 }
 
+// readFlag takes a flag's text from the command line or from its variable, cleans the text as the flag requires, and
+// sets the flag to the result.
 func (r *reader) readFlag(set *pflag.FlagSet, f *pflag.Flag) error {
 	in := InputOf(f.Name, f.Value.String(), f.Changed)
 	value := in.Value()
@@ -168,7 +170,9 @@ func (r *reader) warnOfIgnored(why string, flags ...string) {
 }
 
 // checkListComplete refuses a PAXOS_MACHINES of one entry if other entries seem to have become separate variables. That
-// happens if an env file has one entry per line, and the first machine would then form a cluster alone.
+// happens if an env file has one entry per line, and the first machine would then form a cluster alone. A variable is
+// suspect if it has the form of an entry, and either names an IP address, has a name like the first machine's, or names
+// a host that begins with its own name.
 func checkListComplete(entry string) error {
 	// Machines are often numbered, as m1 and m2 are. stem drops the last character.
 	stem := func(name string) string { return name[:max(len(name)-1, 0)] }

@@ -32,6 +32,7 @@ func LimitConnections(l net.Listener, limits ConnectionLimits) net.Listener {
 	return &limitedListener{l, limits, limits.Budget.NewPort(limits.MaxOpen), ctx, stop}
 }
 
+// Accept accepts a connection, and waits until the limits have room for it.
 func (l *limitedListener) Accept() (net.Conn, error) {
 	accepted, err := l.Listener.Accept()
 	if err != nil {

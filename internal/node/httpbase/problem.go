@@ -41,7 +41,8 @@ func (p *ProblemDetails) Error() string {
 // Kind returns Type without its prefix.
 func (p *ProblemDetails) Kind() string { return strings.TrimPrefix(p.Type, "urn:paxos:") }
 
-// NewProblem returns a problem that concerns HTTP or needs its own status. Other errors are a serve.Error.
+// NewProblem returns the error for a failure that concerns HTTP itself, or needs its own status. For any other failure,
+// return a serve.Error, which Problem converts.
 func NewProblem(kind string, status int, detail, hint string) *ProblemDetails {
 	return &ProblemDetails{Type: "urn:paxos:" + kind, Title: http.StatusText(status), Status: status, Detail: detail,
 		Hint: hint}
@@ -73,7 +74,9 @@ var statuses = map[serve.Code]int{
 	serve.DiskFull:           http.StatusInsufficientStorage,
 }
 
-// Problem converts an error to its form over HTTP.
+// Problem converts an error to its form over HTTP. An error that is neither a ProblemDetails nor a serve.Error is
+// internal. serve.Behind keeps its own status, but has the type of serve.NotAppliedYet: both mean that a learner lacks
+// slots.
 func Problem(err error) *ProblemDetails {
 	var p *ProblemDetails
 	var e *serve.Error

@@ -38,7 +38,7 @@ func (e *Endpoint) newTicket(ctx context.Context, c *gin.Context) budget.Ticket 
 }
 
 // chargeAnswer charges the budget for an answer whose size the handler did not know in advance. It can fail only for a
-// read. The answer to a write is charged even if that exceeds the budget (Force).
+// read that has reserved nothing for its answer. Any other answer is charged even if that exceeds the budget (Force).
 func chargeAnswer(c *gin.Context, body []byte) error {
 	if len(body) <= budget.FreeBytes {
 		return nil

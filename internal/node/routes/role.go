@@ -13,8 +13,8 @@ import (
 	"paxos/proposer"
 )
 
-// Role is the role that a node plays. Exactly one of the first four fields is set. Only the loop may touch that field
-// and Machine.
+// Role is the role that a node plays. Exactly one of the first four fields is set. Only the node's loop may touch that
+// field, and the field Machine.
 type Role struct {
 	Acceptor *acceptor.Acceptor
 	Proposer *proposer.Proposer
@@ -23,7 +23,8 @@ type Role struct {
 
 	Rules rsm.Rules
 
-	// These are nil at a node without a disk. Leave and Join are the steps of a recovery.
+	// These are nil at a node without a disk. Starts counts the node's starts, and Disk describes its disk. Leave and
+	// Join are the steps of a recovery: the node leaves its old cluster, and joins the recovered one with a new disk.
 	Starts func() uint64
 	Disk   func() *api.Disk
 	Leave  func(context.Context) error
@@ -32,8 +33,9 @@ type Role struct {
 	// BeginBlank makes an acceptor put its files aside, and start again with a blank disk.
 	BeginBlank func(why string)
 
-	// These are set only for a learner. RaiseVersion raises the cluster's version without waiting for --raise-after.
-	// Call Restart after LearnerDisk.Stage.
+	// These are set only for a learner. Restart restarts the learner in a recovered cluster; call it after
+	// LearnerDisk.Stage has saved that cluster's state. RaiseVersion raises the cluster's version without waiting for
+	// --raise-after.
 	Machine        node.Machine
 	Archives       *node.Archives
 	LearnerDisk    *node.LearnerDisk

@@ -22,7 +22,8 @@ import (
 type WriteStatus struct {
 	Obstacle string       // why writes fail, or ""
 	Leader   paxos.NodeID // "" if there is an obstacle
-	// Partial is set if the process has only a learner. No leader sends to a learner, so it may miss an obstacle.
+	// Partial is set if the process has only a learner. No leader sends messages to a learner, so the process may not
+	// notice an obstacle.
 	Partial bool
 	// QuorumHasRoom is set if a client service knows of a quorum that has room on its disks.
 	QuorumHasRoom bool
@@ -78,6 +79,7 @@ func (s *Server) roleWriteStatus(ctx context.Context) WriteStatus {
 	return <-result
 }
 
+// writeStatusInLoop derives the write status from what the node's role knows. It must be called in the loop.
 func (s *Server) writeStatusInLoop() WriteStatus {
 	var leader paxos.NodeID
 	switch p := s.role; {

@@ -21,7 +21,8 @@ const (
 	slowPollInterval = 5 * time.Second
 )
 
-// voteStatus says whether the other nodes count the votes of an acceptor's disk.
+// voteStatus says whether the other nodes count the votes of an acceptor's disk. They do not count those of a clone, a
+// disk that was copied or rolled back to an older state.
 type voteStatus struct {
 	// confirmed is true if a learner has seen this process, or if the disk became a member during this run.
 	confirmed bool
@@ -88,8 +89,8 @@ func (s *Server) askVoteStatus(ctx context.Context, own *acceptor.Status) voteSt
 	return status
 }
 
-// rememberLives stores the paxos.Life of each disk as the learners have seen it. That includes disks that the learners
-// refuse, because a clone may look consistent again after a later start.
+// rememberLives stores the paxos.Life of each disk, its counts of starts and records, as the learners have seen it.
+// That includes disks that the learners refuse, because a clone may look consistent again after a later start.
 func (s *Server) rememberLives(own paxos.ClusterID, learners []*api.Membership) {
 	for _, m := range learners {
 		if m == nil || m.Cluster != own || m.Configuration == nil || s.links.Hub.Memory == nil {
@@ -113,8 +114,9 @@ func hearsQuorum(m *api.Membership) bool {
 	})
 }
 
-// strangersRefusal is for an acceptor that finds no learner or proposer. It returns the reason why its votes do not
-// count if its seeds belong to another cluster, and otherwise "".
+// strangersRefusal is for an acceptor that finds no learner or proposer. A stranger is a node of another cluster. If
+// one of the nodes that the acceptor tries to join (a seed) is a stranger, strangersRefusal returns the reason why the
+// votes do not count, and otherwise "".
 func strangersRefusal(own paxos.ClusterID, strangers []api.Stranger) string {
 	at := slices.IndexFunc(strangers, func(s api.Stranger) bool { return s.Seed })
 	if at < 0 {

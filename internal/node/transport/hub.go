@@ -26,6 +26,9 @@ type Resolver interface {
 }
 
 // Hub owns all streams of a node. It implements node.Network.
+//
+// A stream is one open connection to a peer, and carries messages in both directions. A link keeps one outgoing stream
+// to a peer open, and queues messages while there is none. The streams that peers have opened are inbound.
 type Hub struct {
 	Resolver // embedded, so that HTTP requests to other nodes use the same addresses as streams
 	// Dialer connects to other nodes. Set it before the first Send.
@@ -117,7 +120,9 @@ func (h *Hub) enqueue(q *sendQueue, m queuedMessage) {
 	}
 }
 
-// sendOnStream sends m to the peer of an open stream, in memory if possible.
+// sendOnStream sends m to the peer of an open stream. A peer in this process is offered m in memory, and gets it
+// through the stream only if it cannot take m without blocking. Between machines, the hub remembers the commands of a
+// large Propose, and leaves the bodies that the peer already has out of a large Accept (see stream.abridge).
 func (h *Hub) sendOnStream(s *stream, m queuedMessage) {
 	if s.localHub != nil {
 		if s.localHub.offer(m.envelope) {
@@ -137,7 +142,8 @@ func (h *Hub) sendOnStream(s *stream, m queuedMessage) {
 	h.enqueue(s.queue, m)
 }
 
-// send routes m to the open streams of its receiver, or queues it on the link to the receiver.
+// send routes m to the open streams of its receiver, or queues it on the link to the receiver. If the receiver is cut
+// off (see Cut), send drops m, and tells the receiver of the loss.
 func (h *Hub) send(m queuedMessage) {
 	e := &m.envelope
 	if slices.Contains(h.CutFrom(), e.To) {

@@ -22,7 +22,8 @@ var problemScene = &Scene{
 	script:    problem,
 }
 
-// problem is the script of problemScene. It introduces one term in each step, and ends with two concurrent writes.
+// problem is the script of problemScene. It introduces one term in each step, and ends with two concurrent writes. The
+// page hides the terms in p.next.Hides until they are introduced.
 func problem(p *playback) {
 	p.next.Hides = []string{"acceptor", "quorum", "proposer", "ballot", "slot", "client"}
 	introduce := func(t Text, evidence ...events) {

@@ -104,7 +104,8 @@ func (m *Machine) saveInitial() (err error) {
 	return m.config.Initial.Write(m.guard.memory.Snapshot)
 }
 
-// Start makes sure that the user's machine can continue from the restored state.
+// Start makes sure that the user's machine can continue from the restored state. If no snapshot was restored, and the
+// machine may hold state from an earlier run, Start resets it to Config.Initial.
 func (m *Machine) Start() error {
 	return m.guard.callRestore(m.Applied()-1, func() error {
 		if m.HasOwnDisk() {
@@ -142,11 +143,14 @@ func (m *Machine) Apply(entry paxos.Entry) (outcomes []paxos.Outcome, err error)
 	return outcomes, err
 }
 
-// digestWait is how long a check command waits for readers. New readers queue behind it meanwhile.
+// digestWait is how long a check command, which makes the learners take a checkpoint, waits for the readers of the
+// user's machine. New readers queue behind it meanwhile.
 const digestWait = 20 * time.Millisecond
 
-// needsGuard reports whether a slot must be applied within Guard.run. This package's own commands do not wait for
-// readers.
+// needsGuard reports whether a slot must be applied within Guard.run, which locks the user's machine against readers.
+// That is so if the slot has the user's commands, which come in bundles, or if the guard is locked already or has
+// failed. This package's own commands do not wait for readers. Only a check command that needs the user's Digest tries
+// to take the lock, for at most digestWait.
 func (m *Machine) needsGuard(commands []paxos.Command) bool {
 	if m.guard.isLocked || m.guard.failure() != nil || slices.ContainsFunc(commands, isBundle) {
 		return true
@@ -184,6 +188,8 @@ const (
 	digestTimeFactor = 100
 )
 
+// takeCheckpoint applies a check command: it hashes the results so far, and the user's digest if there is one. It takes
+// no checkpoint if readers have kept it from locking the user's machine, and another check is proposed later.
 func (m *Machine) takeCheckpoint(slot paxos.Slot) {
 	if m.Replaying() {
 		return // the user's digest is that of a later slot

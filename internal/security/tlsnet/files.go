@@ -17,9 +17,9 @@ type Files struct {
 	Revoked                       string // a revocation list, or ""
 }
 
-// Owner is the node that the certificate must name, and its cluster. The zero value stands for an etcd port with its
-// own files. Such a port may have any certificate and no authorities, and its callers are only ever users, never
-// operators or nodes.
+// Owner is the node that the certificate must name, and its cluster. The zero value stands for the port of etcd's API,
+// if that port has its own files (--etcd-tls-cert). Such a port may have any certificate and no authorities, and its
+// callers are only ever users, never operators or nodes.
 type Owner struct {
 	certs.Node
 	Cluster string
@@ -42,6 +42,7 @@ type credentials struct {
 	expiry      time.Time
 }
 
+// read parses the files. If o is a node, read also verifies the certificate, and checks that it names that node.
 func (f Files) read(o Owner) (*credentials, error) {
 	flag := "--tls"
 	if !o.isNode() {

@@ -20,11 +20,12 @@ const (
 	maxNodeBytes = 16 << 10
 )
 
-// Node is the host from which an instance was registered, or one that RegisterExternal has named. Its JSON is stored on
-// disk.
+// Node is the host from which an instance of a service was registered, or an external node, which a caller of
+// RegisterExternal has named. Its JSON is stored on disk.
 //
-// A node that is external or has checks has keys of its own. Each of its instances also holds a copy of it, so that a
-// reader of one service needs only the keys and the rights of that service.
+// A node that is external or has checks has two keys of its own, with the same value: nodeKey for readers of all
+// services, and publicNodeKey for a caller who may read only one. Each of its instances also holds a copy of it, so
+// that a reader of one service needs only the keys and the rights of that service.
 type Node struct {
 	Name    string        `json:"name"`
 	Address string        `json:"address,omitempty"` // "" with --catalog-one-node, where all callers share a node
@@ -109,8 +110,8 @@ func (r *Registry) loadNode(ctx context.Context, by Caller) (nodeRecord, error) 
 	return nodeFromResponse(found.Responses[0]), nil
 }
 
-// writeNode sets or deletes the keys of the caller's node, and updates n.mod. It returns flat.ErrConflict if the keys
-// have changed since n.mod.
+// writeNode sets or deletes the keys of the caller's node, and updates n.mod. It also revokes the leases that depend on
+// a check of the node that now fails (see Dependent). It returns flat.ErrConflict if the keys have changed since n.mod.
 func (r *Registry) writeNode(ctx context.Context, by Caller, n *nodeRecord) error {
 	t := kv.Txn{If: []kv.Compare{modIs(publicNodeKey(by.Node.Name), n.mod)}}
 	for _, key := range []string{nodeKey(by.Node.Name), publicNodeKey(by.Node.Name)} {
@@ -164,7 +165,9 @@ func (r *Registry) changeNode(ctx context.Context, by Caller, edit func(*Node) e
 	return nil // a later change of the node has taken over
 }
 
-// changeInstances replaces each instance of the caller's node with the result of edit, one after the other.
+// changeInstances replaces each instance of the caller's node with the result of edit, one after the other. If edit
+// returns nil, the instance is removed. It finds the instances by their pointers, the keys below the node's name whose
+// values are the instances' keys.
 func (r *Registry) changeInstances(ctx context.Context, by Caller, edit func(*Instance) *Instance) error {
 	pointers := rangeOf(kv.Prefix(servicePointer(by.Node.Name, "")))
 	found, err := r.Store.Txn(ctx, by.Caller, flat.Linearizable, kv.Txn{Then: []kv.Op{pointers}})

@@ -16,8 +16,8 @@ import (
 const maxReaps = 16
 
 // runReaper revokes the dependents whose checks have failed. A Dependent is a lease that must end when a health check
-// fails. Every client service with a copy of the catalog runs a reaper, so no failover is needed. It sleeps until the
-// copy changes while there are dependents.
+// fails. Every client service with a copy of the catalog (r.mirror) runs a reaper, so no failover is needed. The reaper
+// wakes only when the copy changes and has dependents.
 func (r *Registry) runReaper(ctx context.Context) {
 	var jobs sync.WaitGroup
 	defer jobs.Wait()

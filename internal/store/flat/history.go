@@ -13,8 +13,13 @@ import (
 	"paxos/internal/store/query"
 )
 
-// readHistory asks a learner for a watcher's next events, when the node's feed of recent events cannot supply them. A
-// learner may split a large revision into parts; the answer's Position is then the offset of the next part.
+// readHistory asks a learner for a watcher's next events, when the node's feed of recent events cannot supply them. It
+// advances the watcher, and queues it again. A compacted revision or a lack of rights concerns only this watcher, so
+// that error is returned in the Delivery.
+//
+// A learner may split a large revision into parts; the answer's Position is then the offset of the next part. A watcher
+// that accepts parts goes to the front of the queue for the next part. For any other watcher, readHistory asks again
+// for the whole revision.
 func (s *WatchSet) readHistory(ctx context.Context, by store.Caller, w *Watcher) (Delivery, error) {
 	ctx, cancel := s.contextUntilFeedEnds(ctx)
 	defer cancel()
@@ -43,6 +48,8 @@ func (s *WatchSet) readHistory(ctx context.Context, by store.Caller, w *Watcher)
 		IsPart: more || q.Position > 0, More: more}, nil
 }
 
+// historyQuery returns the query for a watcher's next events. If values are on disk, the query says which values the
+// watcher needs, so that the learner reads no others.
 func (s *WatchSet) historyQuery(w *Watcher) query.Query {
 	s.feed.mu.Lock()
 	defer s.feed.mu.Unlock()

@@ -54,7 +54,8 @@ func (c *Client) holdConnection(ctx context.Context) (release func(), ok bool) {
 	return release, ok
 }
 
-// fetch sends a user's GET to learners.
+// fetch sends a user's GET to one learner after another, until one answers. It fails if the budget has no room for the
+// connection.
 func (c *Client) fetch(ctx context.Context, q askOptions, r *request) (response *Response, err error) {
 	r.method = http.MethodGet
 	release, ok := c.holdConnection(ctx)
@@ -86,6 +87,7 @@ func (c *Client) Forward(ctx context.Context, read store.Read, header http.Heade
 	return c.forward(ctx, askOptions{timeout: read.Timeout, isCounted: true}, read.Caller, header, to)
 }
 
+// forward implements Forward and AwaitPlace. It reserves memory for the answer with the ticket in ctx.
 func (c *Client) forward(ctx context.Context, q askOptions, by store.Caller, header http.Header,
 	to *url.URL) (*Response, error) {
 	ticket := budget.TicketOf(ctx)
@@ -159,7 +161,8 @@ func (c *Client) Lease(ctx context.Context, read store.Read, id kv.LeaseID) (out
 	return out, errors.Join(err, noLeaseErr)
 }
 
-// retry repeats ask until it reports done or the timeout passes. It returns the last error if no call succeeded.
+// retry repeats ask until it reports done or the timeout passes, and pauses after each error. It returns nil if any
+// call succeeded, even if none was done, and otherwise the last error.
 func (c *Client) retry(ctx context.Context, timeout time.Duration,
 	ask func(attemptTimeout time.Duration) (done bool, err error)) error {
 	end, attemptTimeout := time.Now().Add(timeout), timeout
@@ -190,7 +193,8 @@ func (c *Client) retry(ctx context.Context, timeout time.Duration,
 	return lastErr
 }
 
-// AwaitPlace is Forward for a user's wait for a place in a queue.
+// AwaitPlace is like Forward, for a user who waits in the queue of a lock or an election. The wait counts against the
+// limits on files and watches, and ends when this node is cut off (see untilCutOff).
 func (c *Client) AwaitPlace(ctx context.Context, read store.Read, header http.Header, to *url.URL) (*Response, error) {
 	file := budget.Hold{Account: c.Budget.Files, Caller: read.Caller.Name()} // the wait has a connection to its learner
 	if !file.Try(1) {

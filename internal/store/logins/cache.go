@@ -66,7 +66,8 @@ func (c *Cache) digestOf(proof store.Credentials) digest {
 	return sha256.Sum256(b)
 }
 
-// Known returns a cached login. If known is false and the login has a user, it has expired.
+// Known returns the cached login for the credentials, and reports whether it may be used without asking a learner.
+// While the store needs no users, that is the zero Login. If known is false and the login has a user, it has expired.
 func (c *Cache) Known(proof store.Credentials) (login store.Login, known bool) {
 	if proof == (store.Credentials{}) {
 		return store.Login{}, !c.node.UsersSeen.Load() && !c.node.NeedsUsers()
@@ -166,6 +167,7 @@ func (c *Cache) awaitTurn(ctx context.Context) bool {
 	return c.checking.Acquire(ctx, 1) == nil
 }
 
+// remember caches a login. A login without a user means that users are disabled.
 func (c *Cache) remember(proof store.Credentials, login store.Login) {
 	c.node.UsersSeen.Store(login.User != "")
 	key := c.digestOf(proof)

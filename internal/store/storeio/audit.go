@@ -7,7 +7,8 @@ import (
 	"paxos/paxos"
 )
 
-// AuditRequest records a request with the verdict of its status. The revision is 0 if the answer is of no state.
+// AuditRequest writes a request to the audit log, with the verdict that its HTTP status implies. revision is the
+// store's revision in the answer, or 0 if the answer has none.
 func (e *Endpoint) AuditRequest(entry auditlog.Entry, status int, revision uint64) {
 	switch {
 	case status < http.StatusBadRequest:

@@ -121,7 +121,8 @@ func (e *Endpoint) ParseChanges(c *gin.Context) (span kv.Span, limit int, err er
 	return span, limit, err
 }
 
-// KeyParameters are the parameters of GET /read that concern a key. FreshnessParameters apply to values too.
+// GET /read reads either one key, or the log of values (see ValueParameters). KeyParameters apply only to a key, and
+// FreshnessParameters to both.
 var (
 	KeyParameters       = []string{"key", "revision"}
 	FreshnessParameters = []string{"consistency", "max_age", "session_token"}

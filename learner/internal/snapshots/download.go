@@ -8,7 +8,7 @@ import (
 
 const (
 	partTimeout   = 200     // ticks until another learner is asked for a missing part
-	maxSourceWait = 30000   // ticks for which a source of files may be silent: enough for a restart
+	maxSourceWait = 30000   // the most ticks for which a source that has sent files may be silent: enough for a restart
 	bytesPerTick  = 1 << 19 // the speed of a transfer on a fast link
 	// offerWait is how many ticks a running learner may be silent while it writes an Offer, a complete state that it
 	// saves only on request. Writing an offer may block that learner's Apply, and asking the next learner would block
@@ -16,8 +16,8 @@ const (
 	offerWait = 15000
 )
 
-// Download fetches another learner's snapshot part by part, for a learner whose next slots are truncated. The keeper
-// (paxos.Keeper) writes each part to disk.
+// Download fetches another learner's snapshot part by part, for a learner whose next slots are truncated. The learner
+// that is asked is the source. The keeper (paxos.Keeper) writes each part to disk. All times are in ticks.
 type Download struct {
 	links paxos.Links
 	// bytesDiffer is true if the learners' snapshots of one slot may differ in their bytes. usesOffers is true if
@@ -168,8 +168,9 @@ func (d *Download) Expects(from paxos.NodeID, m paxos.SnapshotPart) bool {
 	return f != nil && !f.writing && from == f.from && !f.isLate(m)
 }
 
-// Take accepts an expected part, and reports whether the keeper should write it. If not, its sender is writing an
-// offer, and is asked again after the timeout.
+// Take accepts an expected part, and reports whether the keeper should write it. An empty snapshot (Size 0) from a
+// learner whose bytes may differ means that the sender is writing an offer. Take then returns false, and the sender is
+// asked again after the timeout.
 func (d *Download) Take(m paxos.SnapshotPart, now int) bool {
 	f := d.running
 	if f.continues = false; m.Size == 0 && d.bytesDiffer {

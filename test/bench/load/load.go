@@ -116,7 +116,7 @@ type UserPool struct {
 	workers       []*worker
 	tally         *tally // counts the operations of the current Run
 	pacer         *pacer
-	sharesOneUser bool    // set after a failover; the workers must then take turns
+	sharesOneUser bool    // after a failover all workers get one user that works, and must take turns
 	witness       *worker // writes during a read-only load, to expose stale reads; otherwise nil
 }
 
@@ -200,7 +200,8 @@ func (c *UserPool) Fill(ctx context.Context) error {
 	})
 }
 
-// Run drives the load. The users stop when the counted time is over, or ctx ends.
+// Run drives the load. The users stop when the counted time is over, or ctx ends. Requests that are still open get
+// retryTimeout to finish. The error includes the wrong answers that workers have seen.
 func (c *UserPool) Run(ctx context.Context, hooks Hooks) (Outcome, error) {
 	counted := c.spec.Interval * time.Duration(c.spec.Intervals)
 	var stop atomic.Bool

@@ -24,6 +24,8 @@ var (
 	pods   = client.Prefix("pods/")
 )
 
+// storeCalls lists the calls that are measured. They run against a store that was filled with keys below pods/, and
+// c.pod returns one of these keys. c.own returns a key that no other caller writes.
 var storeCalls = []storeCall{
 	{"get",
 		func(c caller) error { return errorOf(c.etcd.Get(c, c.pod())) },

@@ -32,6 +32,8 @@ const (
 	alwaysBegins
 )
 
+// role is what the proposer is doing: it waits to campaign, leads in the old configuration, runs phase 1 in the new
+// one, or leads in the new one.
 type role uint8
 
 const (
@@ -41,6 +43,8 @@ const (
 	leadsNew
 )
 
+// electionState is the state of the proposer and the disks. wasReady is set once a quorum of the new configuration has
+// answered the proposer, and begun once the command Began is chosen.
 type electionState struct {
 	role        role
 	dead, bound set
@@ -126,7 +130,8 @@ func (m *electionModel) isReady(answering set) bool {
 		(m.old.canLead(answering) || m.bug == movesWithoutOldDisks)
 }
 
-// isLastResort reports whether the proposer gives up the old configuration. See electionModel.lastResort.
+// isLastResort reports whether the proposer gives up the old configuration, because too few disks are left for an old
+// quorum without those that answer as bound. It does so only if electionModel.lastResort is set.
 func (m *electionModel) isLastResort(s electionState, answering set) bool {
 	if m.bug == silenceCountsAsBound {
 		return !m.old.canLead(answering &^ s.bound)

@@ -27,6 +27,9 @@ func (m *initModel) start() initState {
 	return initState{inCluster: seeds | initLearner, listed: seeds | initLearner}
 }
 
+// steps lets a node find the cluster, lets a node that is not a member restart with a blank disk, and replaces a seed
+// with its successor (a with d, and so on). It also tries init for each set of nodes that gossip may show, and each
+// part of that set that may be silent. Unless m.isolated is set, gossip shows at least one node of the cluster.
 func (m *initModel) steps(s initState, next stepFunc[initState]) {
 	for n := range initNodes.members() {
 		t := s

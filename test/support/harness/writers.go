@@ -107,8 +107,8 @@ func (l *Counters) End(what string) {
 	}
 }
 
-// CheckedLoad has writers that must not fail, and readers that must not see an old value. Both go through the
-// client services, so they outlive learners.
+// CheckedLoad has writers that must not fail, and readers that must not see an old value. Both go through the client
+// services, so they keep working when learners are replaced.
 type CheckedLoad struct {
 	*Counters
 	reads *ReadChecker

@@ -26,6 +26,9 @@ const (
 // The read is stale unless the request asks for another consistency.
 func (k *Keys) GetValues(c *gin.Context) error { return k.replyValues(c, false) }
 
+// replyValues answers with a page of the log of values. With the parameter slot, it waits until that slot is applied,
+// and returns only that slot's values. Otherwise a request that names no consistency is stale, unless isFreshByDefault
+// is set, as for GET /read (see readFreshOrCaughtUp).
 func (k *Keys) replyValues(c *gin.Context, isFreshByDefault bool) error {
 	request, err := storeio.ParseValues(c)
 	if err != nil {
@@ -79,7 +82,8 @@ func (r *valueReader) read(ctx context.Context, read store.Read) (err error) {
 	return err
 }
 
-// readAfter waits until a slot is applied. The values of that slot are the same at every learner.
+// readAfter waits until a slot is applied, and reads the page. The values of that slot are the same at every learner.
+// If the caller has asked for a linearizable or bounded read, readAfter then reads again with that consistency.
 func (r *valueReader) readAfter(ctx context.Context, read store.Read, slot paxos.Slot) error {
 	wanted := read.Freshness
 	read.Freshness = store.Freshness{Consistency: store.Session, Seen: max(read.Seen, slot)}

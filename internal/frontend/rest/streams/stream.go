@@ -55,7 +55,7 @@ type Stream struct {
 	Now     time.Time // when the last requests arrived; for Take
 	Context context.Context
 	Caller  *storeio.StreamCaller
-	Writing *budget.Link // for what waits to be written: the budget cuts a stream that has stalled
+	Writing *budget.Link // tracks the writes of answers, so that the budget can end a stream that has stalled
 	server  *Server
 	handler Handler
 	conn    *Conn

@@ -43,9 +43,10 @@ type openContainer struct {
 	name   string // the name of the field whose value this is
 }
 
+// walk reads the request token by token, and extracts each item.
 func (m *itemFinder) walk() error {
 	var open []openContainer
-	name, atValue := "", false // field is true if the value of name comes next
+	name, atValue := "", false // atValue is true if the value of the field name comes next
 	for {
 		if atValue && isItem(open, name) {
 			if err := m.extractItem(); err != nil {
@@ -80,6 +81,7 @@ func (m *itemFinder) walk() error {
 	}
 }
 
+// isItem reports whether the field name of the innermost open container holds an item.
 func isItem(open []openContainer, name string) bool {
 	switch n := len(open); {
 	case n == 1:
@@ -90,6 +92,7 @@ func isItem(open []openContainer, name string) bool {
 	return false
 }
 
+// extractItem moves the next value to m.found, and writes its index to m.out instead.
 func (m *itemFinder) extractItem() error {
 	var item json.RawMessage
 	if err := m.dec.Decode(&item); err != nil {

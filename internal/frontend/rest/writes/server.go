@@ -38,6 +38,8 @@ func (s *Server) commandInfo(c serve.Command) api.Command {
 	return storeio.CommandJSON(c, s.Settings.ID)
 }
 
+// writeJSON returns the answer to a successful write of a key. Only the answer to an increment includes the key's new
+// value.
 func (s *Server) writeJSON(w *store.Write, result store.WriteResult) api.Written {
 	out := api.Written{Revision: paxos.Number(result.Revision), Succeeded: true, Prev: prevJSON(result.Prev),
 		Command: s.commandInfo(result.Command)}

@@ -67,6 +67,7 @@ type streamedCommand struct {
 
 var streamedCommands = sync.Pool{New: func() any { return &streamedCommand{} }}
 
+// Take implements streams.Handler. It checks a command and its caller, and adds the command to the batch for Flush.
 func (s *commandStream) Take(kind wire.Kind, content []byte) error {
 	if kind != wire.KindWrite {
 		return fmt.Errorf("%w: kind %d is not for a client service", wire.ErrFrame, kind)
@@ -123,6 +124,8 @@ func (s *commandStream) Flush() {
 // Settle receives the command's outcome from the node's loop.
 func (c *streamedCommand) Settle(settled *paxos.Settled, err error) { c.settle(settled, err, nil) }
 
+// settle queues the command for Answer, unless it is settled already. The caller passes its outcome, an error of the
+// loop, or the reason why it was not submitted.
 func (c *streamedCommand) settle(settled *paxos.Settled, err, refusal error) {
 	s := c.stream
 	s.mu.Lock()
@@ -140,6 +143,7 @@ func (c *streamedCommand) settle(settled *paxos.Settled, err, refusal error) {
 	s.stream.Ready()
 }
 
+// Overdue implements streams.Handler. It settles the commands whose deadline has passed, with a timeout.
 func (s *commandStream) Overdue(now time.Time) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -151,6 +155,8 @@ func (s *commandStream) Overdue(now time.Time) {
 	}
 }
 
+// Answer implements streams.Handler. It writes the answers of the settled commands. It reuses each command that has not
+// timed out, because the loop no longer refers to it.
 func (s *commandStream) Answer(out *streams.Output) {
 	s.mu.Lock()
 	settled := s.settled
@@ -182,6 +188,7 @@ func (s *commandStream) Answer(out *streams.Output) {
 	s.spare = settled
 }
 
+// appendAnswer appends the command's result, or its error as JSON, and counts the answer in the metrics.
 func (c *streamedCommand) appendAnswer(out *streams.Output, now time.Time) {
 	s := c.stream.server
 	err := c.refusal
