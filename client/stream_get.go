@@ -21,12 +21,13 @@ type keyRead struct {
 	key       string
 	opts      []ReadOption
 	freshness wire.Freshness
-	seen      paxos.Slot
+	// seen is the slot of the session token, for a read with the consistency "session".
+	seen paxos.Slot
 }
 
 var freshnessNames = [...]string{wire.Linearizable: "linearizable", wire.AfterSession: "session", wire.Stale: "stale"}
 
-// keyReadOf returns nil if a stream cannot express the options.
+// keyReadOf converts a Get to its form for streams. It returns nil if a stream cannot express the options.
 func (c *Client) keyReadOf(key string, opts []ReadOption) *keyRead {
 	var wanted Consistency
 	for _, o := range opts {
@@ -58,7 +59,8 @@ func sessionToken(slot paxos.Slot) string {
 	return string(codec.AppendHex(make([]byte, 0, 16), uint64(slot)))
 }
 
-// tryGet is tryStream for a read. If taken is false, the caller must use HTTP.
+// tryGet sends one attempt of a read over a stream, and stores the answer in got. next reports whether the caller may
+// try another address. If taken is false, the stream has not served the read, and the caller must use HTTP.
 func tryGet(b timeBudget, s *calls.Stream, req *request, got *Got) (next bool, err error, taken bool) {
 	if !s.TakesReads || len(req.get.key)+frameMargin > wire.MaxFrameBytes {
 		return false, nil, false

@@ -4,8 +4,9 @@ package learner
 // it asks the learners for extra ones. An extra snapshot covers whatever slot was applied last. It does not change the
 // state, so the regular snapshots keep their slots and contents.
 
-// saveExtra takes an extra snapshot. Acceptors truncate only up to the second-newest snapshot, so they need snapshots
-// of two different slots. If no slot was applied since the last snapshot, saveExtra proposes a no-op to get one.
+// saveExtra takes an extra snapshot, without the delay that staggers the learners' saves. Acceptors truncate only up to
+// the second-newest snapshot, so they need snapshots of two different slots. If no slot was applied since the last
+// snapshot, saveExtra proposes a no-op to get one.
 func (l *Learner) saveExtra() {
 	switch l.saver.CancelStagger(); {
 	case !l.keepsSnapshots() || !l.hasJoined() || !l.saver.MayBeginExtra(l.tick):

@@ -11,7 +11,8 @@ import (
 const outcomeWaitTicks = 100
 
 // vouching compares the learner's history with the acceptors' histories. A history identifies a log by its eras, and an
-// era is a run of slots whose values come from one leader (see paxos.History). The handlers are in history.go.
+// era is a run of slots whose values come from one leader (see paxos.History). A query is the learner's round of
+// Highest messages to the acceptors, which answer with HighestIs. The handlers are in history.go.
 //
 // If acceptors were restored from old copies of their disks, a learner's state may come from a different log than the
 // acceptors now hold. So every query for reads also compares histories (docs/design/protocol.md, Histories). There are
@@ -64,7 +65,8 @@ func (v *vouching) isVouched(own *paxos.History, c *paxos.Configuration) bool {
 	}) || v.peer.Covers(own) && v.trusts(own, own, c)
 }
 
-// trusts reports whether this learner may take slots from a node with the history h.
+// trusts reports whether this learner may take slots from a node with the history h: h conflicts neither with its own
+// history, nor with what the acceptors are known to hold.
 func (v *vouching) trusts(h, own *paxos.History, c *paxos.Configuration) bool {
 	return !h.Conflicts(own) && !v.histories.Dispute(c, h)
 }

@@ -174,8 +174,8 @@ func readOutcome(r *reader) Outcome {
 	}
 }
 
-// putFlag appends a bool that a later cluster version added. While it is false, the form is the one that older
-// releases read.
+// putFlag appends a bool that a later cluster version added. While it is false, the form is the one that older releases
+// read. Unlike codec.PutFlag, which has a prefix of its own, it writes true as the optional number 1.
 func putFlag(b []byte, set bool) []byte {
 	if set {
 		return codec.PutOptional(b, uint64(1))

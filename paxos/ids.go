@@ -27,7 +27,8 @@ func CheckNodeID(id NodeID) error {
 	return nil
 }
 
-// ClusterID is drawn at random when a cluster is initialised (see Marked). Zero means unknown.
+// ClusterID identifies a cluster. It is drawn at random when the cluster is initialised, apart from a mark in some of
+// its bytes (see Marked). Zero means unknown.
 type ClusterID [16]byte
 
 func (c ClusterID) IsZero() bool { return c == ClusterID{} }

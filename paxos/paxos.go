@@ -81,8 +81,9 @@ type Prepare struct {
 	First  Slot   `json:"first"`
 }
 
-// Promise is one page of phase 1b: the entries accepted in slots [First, Next). More is set if
-// pages follow. Slots below Floor were chosen and then truncated. The paper needs only Ballot and Entries.
+// Promise is one page of phase 1b: the entries accepted in slots [First, Next). More is set if pages follow. The
+// acceptor knows that all slots below Chosen are chosen. Slots below Floor were chosen and then truncated. Time is the
+// highest log time that it has accepted, from which a new leader continues. The paper needs only Ballot and Entries.
 type Promise struct {
 	Ballot  Ballot  `json:"ballot"`
 	Store   StoreID `json:"store"`
@@ -94,7 +95,7 @@ type Promise struct {
 	Chosen  Slot    `json:"chosen"`
 	Time    LogTime `json:"time"`
 	Entries []Entry `json:"entries"`
-	// History is the end of the acceptor's history.
+	// History is the end of the acceptor's history, by which nodes detect logs that have diverged.
 	History *History `json:"history,omitempty"`
 }
 

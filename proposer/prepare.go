@@ -6,7 +6,8 @@ import (
 	"paxos/paxos"
 )
 
-// These handlers run phase 1, whose rules are in phase1.go.
+// These handlers run phase 1, whose rules are in phase1.go. An acceptor's promise reports its votes, and may be too
+// large for one message. So the proposer asks each acceptor's disk for its report page by page (see preparation).
 
 // campaign starts phase 1 with a new ballot of configuration c, for all slots from the chosen watermark on.
 func (p *Proposer) campaign(c *paxos.Configuration) {
@@ -18,6 +19,7 @@ func (p *Proposer) campaign(c *paxos.Configuration) {
 	p.beginPhase1(p.proposals.Chosen, 0)
 }
 
+// beginPhase1 starts phase 1 of the current ballot for the slots in [first, limit). A limit of 0 means no limit.
 func (p *Proposer) beginPhase1(first, limit paxos.Slot) {
 	p.phase1 = newPreparation(p.ballot, p.voters, first, limit)
 	p.phase1.lastProgress = p.tick
@@ -98,7 +100,8 @@ func (p *Proposer) becomeLeader() {
 	p.sendHeartbeat()
 }
 
-// tickPreparing gives up a campaign that makes no progress, and otherwise repeats its requests.
+// tickPreparing gives up a campaign that has made no progress for an election timeout, unless it still waits for an
+// acceptor that is slow but reachable. Otherwise it repeats the campaign's requests.
 func (p *Proposer) tickPreparing() {
 	p.awaitPages()
 	prep := p.phase1

@@ -44,6 +44,7 @@ type Config struct {
 	MaxBatchBytes   int // bytes of commands per slot
 	MaxWaiting      int // limit on queued commands (half for one sender); the rest get Overloaded
 	MaxWaitingBytes int // the same limit in bytes
+	// Counting returns how many user commands a body bundles, for events and metrics.
 
 	Counting paxos.Counting
 	// AddsNoData reports whether a command stores no new data, such as a delete. While no quorum of acceptors has room,
@@ -179,7 +180,7 @@ func (p *Proposer) Flush() paxos.Effects {
 	return p.effects()
 }
 
-// Tick advances time by one tick.
+// Tick advances time by one tick. It also ends a Hold whose time is up.
 func (p *Proposer) Tick() paxos.Effects {
 	if p.tick++; p.stopping.heldTicks(p.tick) == 0 {
 		p.Release()

@@ -61,6 +61,7 @@ func (t *term) serve(outer context.Context, work func(context.Context)) (done bo
 	return cmp.Or(ctx.Err(), r.closing.Err(), r.Err()) == nil
 }
 
+// submit proposes t.claim, and returns once it is chosen. That one command begins, renews or resigns the term.
 func (t *term) submit(ctx context.Context) error {
 	ctx, cancel := context.WithTimeout(ctx, termDuration)
 	defer cancel()
@@ -91,7 +92,7 @@ func (t *term) isOver() bool {
 	return t.learner.machine.Tenure(t.claim.Task).Holder != t.claim.Holder || t.learner.Learner.Outside()
 }
 
-// resign lets a successor begin before the term has run out.
+// resign lets a successor begin before the term has run out. It does nothing if the term has certainly never begun.
 func (t *term) resign() {
 	if t.claimFailed && !t.hasRenewed {
 		return

@@ -109,7 +109,9 @@ func (j *Judge) judgeNotifiedOutcome(p *process, o *paxos.Outcome) {
 	}
 }
 
-// checkChosenPage checks a page of entries that a learner reports as chosen.
+// checkChosenPage checks a page of entries that a learner reports as chosen. The entries must be consecutive, lie below
+// the page's watermark, and hold the chosen values. If the judge has not yet seen a slot chosen and is not Live, it
+// keeps the entry for a later check.
 func (j *Judge) checkChosenPage(p *process, m paxos.Chosen) {
 	j.checkClaim(p, learnerClaim, m.Watermark)
 	for i := range m.Entries {

@@ -56,7 +56,8 @@ func (j *Judge) isWriteQuorum(ballot paxos.Ballot, set uint64) bool {
 }
 
 // isAnyWriteQuorum reports whether a set of disks can choose a value under any configuration. If no configuration is
-// known, it reports whether the acceptors without a trace are a quorum of the initial members.
+// known, it reports whether the acceptors whose records the judge lacks (Options.Absent) are a quorum of the initial
+// members.
 func (j *Judge) isAnyWriteQuorum(set uint64) bool {
 	for _, v := range j.byNumber {
 		if v.count(set) >= int(v.Write) {

@@ -69,8 +69,8 @@ func (s *slots) findOrAdd(at paxos.Slot) *slot {
 	return &s.last[at%chunkSize]
 }
 
-// latestVote returns an acceptor's vote with the highest ballot in this slot, or nil. A vote of the current turn counts
-// only if its ballot is below bound.
+// latestVote returns an acceptor's vote with the highest ballot in this slot, or nil. bit is the acceptor's bit in
+// proposal.voters. A vote of the current turn counts only if its ballot is below bound.
 func (s *slot) latestVote(bit uint64, bound paxos.Ballot) *proposal {
 	for prop := s.proposals; prop != nil; prop = prop.next {
 		if prop.voters&bit != 0 && (prop.turnVoters&bit == 0 || prop.ballot.Less(bound)) {

@@ -17,6 +17,7 @@ const (
 	configurationClaim                  // a configuration's At
 )
 
+// claimCheckers names the rule that a false claim of each kind violates.
 var claimCheckers = [...]string{leaderClaim: Watermark, hintClaim: Watermark, learnerClaim: Watermark,
 	floorClaim: BelowFloor, installClaim: AppliedChosen,
 	configurationClaim: Configuration}

@@ -36,7 +36,8 @@ import (
 // Plugin is the program's name as a kubectl plugin, under which --kube is the default.
 const Plugin = "kubectl-paxos"
 
-// Main calls Run with a context that the first signal cancels. A second signal ends the process.
+// Main calls Run with a context that the first signal cancels. A second signal ends the process. If paxosctl was
+// started as a guard, the helper process that watches a program under a lock, Main runs the guard instead.
 func Main(argv []string, s Streams) int {
 	if guard.IsGuard(argv) {
 		return guard.Main(argv)

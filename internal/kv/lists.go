@@ -37,7 +37,8 @@ func (w *execution) doIncrement(i *Increment) (Response, *Failure) {
 }
 
 // doAppend appends an item to the JSON array in a key's value. It returns the updated key and the number of items, but
-// never the value. The result is stored for retries, so it must not grow with the list.
+// never the value, and sets Response.More to say so. The result is stored for retries, so it must not grow with the
+// list.
 func (w *execution) doAppend(a *ListAppend) (Response, *Failure) {
 	limit := MaxValue
 	if a.Limit > 0 {
@@ -75,7 +76,8 @@ func (w *execution) doAppend(a *ListAppend) (Response, *Failure) {
 }
 
 // openList returns the JSON array in the value without its closing bracket, and the number of its items. An empty array
-// yields "[".
+// yields "[". It parses the value only if an earlier append has not cached that number. ok is false if the value is not
+// an array.
 func (c *change) openList() (head string, items int, ok bool) {
 	text := strings.Trim(c.Value(), jsonWhitespace)
 	switch items = c.knownItems(); {

@@ -12,7 +12,8 @@ import (
 	"paxos/paxos"
 )
 
-// Disk is an acceptor's Store. It consists of the identity file and the journal in one data directory.
+// Disk is an acceptor's Store. It consists of the identity file and the journal in one data directory. The identity
+// says to which node and cluster the disk belongs. A disk without one is blank, and a disk that must not vote is mute.
 type Disk struct {
 	fs            wal.FS
 	dir           string
@@ -24,8 +25,10 @@ type Disk struct {
 	positions     slotPositions
 	cache         cachedBatch // a cache for Value; Keep clears it
 	oldest        uint64      // the segments before this one have been dropped
-	failed        error
-	buf           []byte
+	// failed is the first fatal error of a write. All later writes return it.
+	failed error
+	buf    []byte
+	// turn is the loop's turn in which Admit last counted proposals (see space.go).
 	turn          uint64
 	admittedBytes int64 // bytes of proposals that Admit has admitted in this turn
 }
@@ -169,7 +172,8 @@ func (d *Disk) keepBatch(records []paxos.Record) error {
 	case d.journal == nil:
 		return fmt.Errorf("a record for %s, which has no journal", d.dir)
 	}
-	// A leader may learn of the version before this node does, and use it on a stream that is already open.
+	// Raise the disk's version before storing records that need it. A leader may learn of a new cluster version before
+	// this node does, and use it on a stream that is already open.
 	if err := d.Raise(versionOf(records)); err != nil && !wal.NoSpace(err) {
 		return err
 	}
@@ -214,6 +218,8 @@ func versionOf(records []paxos.Record) (version paxos.Number) {
 	return version
 }
 
+// keepIdentity writes a new identity, and creates the journal if the disk has none yet. An identity with a
+// configuration can be read only from paxos.MembersVersion on, so it raises the stored version.
 func (d *Disk) keepIdentity(id paxos.Identity) error {
 	d.starts = max(d.starts, 1)
 	stored := wal.StoredIdentity{Starts: d.starts, Version: d.identity.Version, Identity: id}

@@ -53,8 +53,8 @@ type Options struct {
 	// from Do or Ask, the caller receives the error.
 	Admit func(paxos.Envelope) error
 	Now   func() time.Time // for the timestamps of events, and for Idle
-	Meter Meter            // may be nil
-	Tap   Tap              // may be nil
+	Meter Meter            // observes each turn, for metrics; may be nil
+	Tap   Tap              // observes each turn's records and messages, for a trace; may be nil
 	// Capacity bounds the number of queued items, and the number of turns whose events are kept. Zero means 4096.
 	Capacity int
 }
@@ -87,6 +87,10 @@ type Item struct {
 }
 
 // Loop owns a role. Only the loop's goroutine calls the role.
+//
+// Other goroutines of the process, the local callers, reach the role through the inbox. A question is a message from
+// such a caller, who waits for the role's answer. Each question has a sender id of its own, which begins with
+// paxos.LocalPrefix, and pendingQuestions is keyed by that id.
 type Loop struct {
 	opts             Options
 	inbox            inbox
@@ -94,15 +98,16 @@ type Loop struct {
 	pendingQuestions map[paxos.NodeID]*pendingQuestion
 	questionPool     sync.Pool       // of *pendingQuestion, for Do
 	answers          []pendingAnswer // the current turn's answers to local callers
-	effects          paxos.Effects
-	conditions       []*condition
-	afterTurn        []func() // see AfterTurns
-	events           ring
-	lastLocalID      atomic.Uint64
-	lastTurnEnd      atomic.Int64 // when the last turn ended, in Unix nanoseconds
-	counts           Counts
-	known            *paxos.Adoption // the role's view of the configuration; may be nil
-	configuration    atomic.Pointer[paxos.Configuration]
+	// effects collects the role's effects during a turn. conditions are the pending calls of Await.
+	effects       paxos.Effects
+	conditions    []*condition
+	afterTurn     []func() // see AfterTurns
+	events        ring
+	lastLocalID   atomic.Uint64
+	lastTurnEnd   atomic.Int64 // when the last turn ended, in Unix nanoseconds
+	counts        Counts
+	known         *paxos.Adoption // the role's view of the configuration; may be nil
+	configuration atomic.Pointer[paxos.Configuration]
 }
 
 // Counts holds a loop's totals since it was created.
@@ -225,7 +230,8 @@ func (l *Loop) Turn(batch []Item, ticks int) error {
 // maxReusedCap is the largest capacity of a slice that the next turn reuses.
 const maxReusedCap = 4096
 
-// resetEffects resets l.sum for a new turn and returns it. Reusing the slices is safe because no callee retains them.
+// resetEffects resets l.effects for a new turn and returns it. Reusing the slices is safe because no callee retains
+// them.
 func (l *Loop) resetEffects() *paxos.Effects {
 	s := &l.effects
 	*s = paxos.Effects{Persist: reuse(s.Persist), Send: reuse(s.Send), Events: reuse(s.Events)}

@@ -25,7 +25,8 @@ type Raiser struct {
 	since     time.Time                  // since when all nodes can read the next version; zero if some cannot
 	due       paxos.Number               // the version whose delay has passed, or 0
 	requested []paxos.Number             // the versions for which callers of Request wait
-	last      api.ClusterVersion
+	// last is the result of the last call of Observe, for Status.
+	last api.ClusterVersion
 }
 
 // NewRaiser returns a Raiser for a release that reads the versions up to newest. after is --raise-after.
@@ -45,8 +46,8 @@ func (r *Raiser) Recent(found []paxos.NodeID, now time.Time) []paxos.NodeID {
 }
 
 // Observe records the learner's version, and the newest version that each node can read. The next version becomes due
-// when all nodes have been able to read it for r.after. That applies only to upgrades: a version below
-// paxos.OldestVersion is raised only on request.
+// when all nodes have been able to read it for r.after, and never by itself if r.after is 0. That applies only to
+// upgrades: a version below paxos.OldestVersion is raised only on request.
 func (r *Raiser) Observe(version paxos.Number, maxReadable map[paxos.NodeID]paxos.Number, now time.Time) {
 	r.mu.Lock()
 	defer r.mu.Unlock()

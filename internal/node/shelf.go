@@ -8,14 +8,17 @@ import (
 	"paxos/paxos"
 )
 
-// cachedBatch caches one batch of the journal, because callers read neighbouring slots and a batch may hold thousands.
+// cachedBatch caches one batch of the journal, the records of one sync. Callers read neighbouring slots, and a batch
+// may hold thousands.
 type cachedBatch struct {
-	at     wal.Position
+	at wal.Position
+	// last is the highest slot in values.
 	last   paxos.Slot
 	values map[paxos.Slot]paxos.Entry
 }
 
-// Value implements acceptor.Shelf: it reads an accepted value back from the journal.
+// Value reads an accepted value back from the journal, so that the acceptor need not keep it in memory. It implements
+// acceptor.Shelf.
 func (d *Disk) Value(slot paxos.Slot, ballot paxos.Ballot) (paxos.Value, error) {
 	at, has := d.positions[slot]
 	if !has {

@@ -13,7 +13,8 @@ import (
 	"paxos/paxos"
 )
 
-// packsPerSnapshot derives the size of a pack from --snapshot-bytes, so that a pack has room for the log of two saves.
+// A pack, a file of values, holds 1/packsPerSnapshot of --snapshot-bytes. With values on disk, a learner saves after
+// every eighth of --snapshot-bytes, so a pack has room for the log of two saves.
 const packsPerSnapshot = 4
 
 // NewShelf returns the manager of a learner's packs, which package snapshot calls a shelf. keeper holds the options of
@@ -37,7 +38,8 @@ func (p *process) NewShelf(keeper snapshot.Options, log *logrus.Entry) snapshot.
 	})
 }
 
-// wantsDisk reports whether this learner should propose to move the values to disk.
+// wantsDisk reports whether this learner should propose to move the values from memory to disk. With --values auto it
+// does so only if that frees much memory, and the state would take at most half of its limit on disk.
 func (m *storeMachine) wantsDisk() bool {
 	switch m.values {
 	case storeconfig.ValuesOnDisk:

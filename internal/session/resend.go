@@ -35,7 +35,8 @@ func (s *Session) holdBack() (held []paxos.Sequence) {
 	return held
 }
 
-// tickRetry queues an overdue command to be sent again, unless it is still on its way.
+// tickRetry queues an overdue command to be sent again, unless it is still on its way. It also avoids the proposer that
+// did not answer, for a while.
 func (s *Session) tickRetry(p *pendingCommand) {
 	if s.isInFlight(p) {
 		s.scheduleRetry(p, s.tick+max(1, s.cfg.ResendTicks/3))
@@ -50,6 +51,9 @@ func (s *Session) tickRetry(p *pendingCommand) {
 // isInFlight reports whether another copy of a command would only add to the load. A leader answers every command that
 // it gets, however long its queue is. So the session waits while its link to the leader has lost nothing, the leader
 // answers probes, and no learner has passed the command's slot.
+//
+// If the backlog is small, the route leads through another proposer, or the leader has not answered probes lately, the
+// session waits only while the link is congested.
 func (s *Session) isInFlight(p *pendingCommand) bool {
 	if own := s.learners[s.cfg.OwnLearner]; len(p.reports) > 0 {
 		// Another learner has applied the command. The own learner would reach a second copy even later than the first.

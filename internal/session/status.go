@@ -6,6 +6,7 @@ import (
 	"paxos/paxos"
 )
 
+// keptReports is how many of the latest reports the session keeps at least, for Reports.
 const keptReports = 1000
 
 // Report is an outcome, and the learner that reported it.
@@ -19,7 +20,8 @@ func (s *Session) Reports(limit int) []Report {
 	return slices.Clone(s.reports[max(0, len(s.reports)-limit):])
 }
 
-// Status is the session's state, as /view-logs shows it.
+// Status is the session's state, as /view-logs shows it. Pending counts the commands without an outcome, and Unknown
+// the commands whose outcome no user has received.
 type Status struct {
 	Cluster  paxos.ClusterID `json:"cluster"`
 	Session  paxos.SessionID `json:"session"`

@@ -231,7 +231,9 @@ func (l *leaseModel) checkExpiry(w *World, o *observedMachine, id kv.LeaseID, sl
 	}
 }
 
-// addToHistory records a call for porcupine, if the call writes a key or is a linearizable read of a key.
+// addToHistory records a call for porcupine, if the call writes a key or is a linearizable read of a key. The kinds up
+// to read are put, swap, remove and read. It omits the writes that were certainly not applied, and the reads that got
+// no answer.
 func (w *World) addToHistory(c *call) {
 	if c.kind > read || w.scenario.Program != nil || c.maxAge > 0 || c.status == notApplied || c.kind == read &&
 		c.status != done {

@@ -10,10 +10,11 @@ import (
 
 // event is a scheduled event of the world.
 type event struct {
+	// at is the simulated time, in microseconds.
 	at    int64
 	order uint64 // of two events at the same time, the one scheduled first runs first
 	kind  eventKind
-	index int32 // of the packet, process, user, host, fault or hint
+	index int32 // of the packet, process, user, host, fault, or hint about a closed port (gone.go)
 }
 
 type eventKind uint8
@@ -118,6 +119,8 @@ func (w *World) send(p *process, departure int64, e paxos.Envelope) {
 	}
 }
 
+// sendTo sends an envelope to one host. It uses the scenario's faulty network, unless both hosts are in the core or on
+// one machine, or all faults are over.
 func (w *World) sendTo(p *process, departure int64, e paxos.Envelope, to *host) {
 	n := &w.scenario.Network
 	if w.allHealed || p.host.core && to.core {

@@ -23,7 +23,7 @@ import (
 // and apply. World.object records a violation, which ends the run.
 
 // host is a simulated computer that runs one node. Acceptors and learners have a disk. A fault may start a second
-// process of the node.
+// process of the node. Times and durations, here and in process, are in simulated microseconds.
 type host struct {
 	id             paxos.NodeID
 	number         int
@@ -57,12 +57,13 @@ type process struct {
 	disk        *node.Disk
 	full        bool // whether the disk was last reported as full
 	learnerDisk *node.LearnerDisk
-	hasCluster  bool
-	machine     *observedMachine
-	proposer    *proposer.Proposer
-	acceptor    *acceptor.Acceptor
-	learner     *learner.Learner
-	tasks       []paxos.Message // queued for the snapshot keeper, which saves and fetches snapshots
+	// hasCluster is set once a learner's disk has recorded its cluster.
+	hasCluster bool
+	machine    *observedMachine
+	proposer   *proposer.Proposer
+	acceptor   *acceptor.Acceptor
+	learner    *learner.Learner
+	tasks      []paxos.Message // queued for the snapshot keeper, which saves and fetches snapshots
 
 	busyUntil        int64 // the end of its disk sync, or of its pause
 	wakePlanned      bool  // a wake-up is scheduled for busyUntil
@@ -73,15 +74,17 @@ type process struct {
 	finishRequests   []finishRequest
 	tickCount        int                   // ticks so far
 	memberAnsweredAt map[paxos.StoreOf]int // learners only: the tick of each disk's last answer as a member
-	latency          int64
-	driftPercent     int64  // how much too fast its clock runs
-	jumps            []jump // the times that its clock was set ahead
-	startedAt        int64
-	ended            bool
-	endedAt          int64
-	killPoint        killPoint
-	stall            int64 // extra time for its next sync
+	// latency is how long the sync of the current turn takes.
+	latency      int64
+	driftPercent int64  // how much too fast its clock runs
+	jumps        []jump // the times that its clock was set ahead
+	startedAt    int64
+	ended        bool
+	endedAt      int64
+	killPoint    killPoint
+	stall        int64 // extra time for its next sync
 
+	// spareInbox is the inbox of the last turn, for reuse. keeperPlanned is set while an event is scheduled for tasks.
 	spareInbox    []node.Item
 	keeperPlanned bool
 	tickPending   bool  // a tick came while it was busy
@@ -89,7 +92,7 @@ type process struct {
 	stopping      bool  // a leader that is handing over
 
 	// These fields are used only on a machine.
-	lives       *paxos.Lives      // the acceptor lives that the machine's nodes have seen; shared by them
+	lives       *paxos.Lives      // what the machine's nodes know of the acceptors' disks, to detect clones
 	streams     map[*process]bool // the acceptors from which it has received messages
 	idleTicks   int               // ticks since its last event
 	missedTicks int               // ticks that it has postponed

@@ -75,7 +75,9 @@ func (p *process) isMessageBlocked(m paxos.Message) bool {
 	return c != nil && c.Since == 0
 }
 
-// drawSet draws the members that replace those of c.
+// drawSet draws the members that replace those of c. Unless the fault changes the sizes of the quorums or only the
+// learners, the quorums have their default sizes. Drawn sizes add up to one more than the number of disks, so that
+// every two quorums of different phases overlap.
 func (w *World) drawSet(d *rand.Rand, kind FaultKind, c *paxos.Configuration) paxos.Set {
 	disks, learners, waiting := shuffled(d, c.Disks), shuffled(d, c.Learners), shuffled(d, w.waitingDisks())
 	leave, join := 0, 0

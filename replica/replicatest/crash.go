@@ -29,7 +29,8 @@ type reference struct {
 	states  []any // states[n] is the state after n commands
 }
 
-// checkAll runs all experiments on steps. A failure ends it with a panic, which catchFailure recovers.
+// checkAll runs all experiments on steps. It repeats the reference run after a jump of the clock, to find a machine
+// that reads the time. A failure ends it with a panic, which catchFailure recovers.
 func (c *diskCheck) checkAll(steps []step) {
 	c.checkRepeats(steps, 1)
 	<-time.After(clockJump)
@@ -106,7 +107,8 @@ func (c *diskCheck) checkBatches() {
 	}
 }
 
-// addBatch applies and commits steps[from:to], and records the crashes on the way.
+// addBatch applies and commits steps[from:to], and records the images that a crash before, inside and after the Commit
+// could leave. A machine that is a replica.Syncer is synced only after every third batch, so it may lose the others.
 func (run *batchRun) addBatch(m *instance, from, to int) {
 	batch := fmt.Sprintf("a batch of %d commands up to index %d", to-from, to)
 	addCrash := func(cause Cause, when string) {

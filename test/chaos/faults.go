@@ -207,7 +207,9 @@ func (n *nemesis) injectPowerFailure(ctx context.Context, all bool, survival fun
 	})
 }
 
-// powerCycle cuts the power of nodes and their disks at once, and starts them again.
+// powerCycle cuts the power of nodes and their disks at once, and starts them again. It skips the nodes that were
+// killed for good (retired). The disks block first, so that nothing is written while the nodes are killed. They then
+// fail the blocked operations, because a killed process exits only when its disk has answered.
 func (n *nemesis) powerCycle(nodes []*node, survival func(int) int) error {
 	var hit []*node
 	var disks []*lossfs.Disk

@@ -55,7 +55,8 @@ type mistakeVariant struct {
 }
 
 // mistake is the state of one operator's mistake, until it is undone. Only one is active at a time. There are two
-// clusters with the same node names, each identified by its marker. The embedded nemesis is the fault injector.
+// clusters with the same node names. Each stores a marker, a value that identifies it. The embedded nemesis is the
+// fault injector.
 type mistake struct {
 	*nemesis
 	target, other *cluster // the mistake is made on target
@@ -83,6 +84,8 @@ func (n *nemesis) mistakePhase(ctx context.Context, kind string, length time.Dur
 	return n.c.awaitProgress(ctx)
 }
 
+// run makes a mistake, lets it last for length, and undoes it. It checks that the clusters serve before, meanwhile and
+// afterwards.
 func (m *mistake) run(ctx context.Context, variant mistakeVariant, length time.Duration) error {
 	if err := m.awaitBoth(ctx); err != nil {
 		return fmt.Errorf("before it is made: %w", err)

@@ -32,9 +32,9 @@ func fixedChoices(list []int) func(i, n int) int {
 }
 
 // forEachCrashState calls try for the states that a crash of a disk may leave, until try returns false. It tries all
-// states if there are at most maxExhaustive. Otherwise it tries a number of samples: no change survives, all do, each
-// single change differs from these two cases, each prefix and suffix survives, pairs, and then random choices. No state
-// is tried twice.
+// states if there are at most maxExhaustive. Otherwise it tries at most samples states: first the fixed patterns of
+// trySystematic, and then, in turns, a random pair of changes that differ from the rest, and a random choice for every
+// change. No state is tried twice.
 func forEachCrashState(d *memfs.Disk, maxExhaustive, samples int, rng *rand.Rand,
 	try func(after *memfs.Disk, choices []int) bool) {
 	all := 1

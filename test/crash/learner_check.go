@@ -54,7 +54,8 @@ func (l *learnerDriver) checkRecovery(disk *node.LearnerDisk, found snapshot.Fou
 	return l.checkNoStrayFiles()
 }
 
-// checkSnapshots checks that the newest snapshots are the expected ones, and are complete.
+// checkSnapshots checks that the newest snapshots are the expected ones, and are complete. If the expected digest is
+// not known, it is computed from the file: the SHA-256 of all bytes before the trailer, which has 48 bytes.
 func (l *learnerDriver) checkSnapshots(found snapshot.Found) error {
 	var want paxos.SnapshotSaved
 	if len(l.saved) > 0 {

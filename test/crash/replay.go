@@ -9,7 +9,8 @@ import (
 )
 
 // replay runs a lifecycle (a node's disk operations, generated from a seed) through the crashes that p names. It checks
-// the state there and the steps after it. An error means that the path does not exist.
+// the state there and the steps after it. An error means that the path does not exist. A point is a moment between two
+// changes of the disk, or inside a write, at which a crash may happen.
 func (e *explorer) replay(p crashPath) (*Failure, error) {
 	e.kind, e.seed = p.kind, p.seed
 	if len(p.ends) == 0 {

@@ -82,16 +82,19 @@ type survey struct {
 // roleState is one state of a real proposer, acceptor or learner. It is stored as its parent state and the step from
 // there, so that a real role can be brought to it by replay.
 type roleState struct {
-	index        uint8
+	index uint8
+	// starts is how often the node has started.
 	starts       uint32
 	parent, step uint32 // 0 in an initial state
 	key          key
-	depth        uint32
-	survey       atomic.Uint32
-	leads        bool       // whether a proposer leads
-	next         paxos.Slot // a leader's next free slot
-	applied      []uint32   // what a learner has applied, as vote IDs
-	cloneReason  string     // why the role takes an acceptor for a clone, or ""
+	// depth is the number of steps from the initial state. survey caches the ID of an acceptor's answer to a survey,
+	// and is 0 until that is needed.
+	depth       uint32
+	survey      atomic.Uint32
+	leads       bool       // whether a proposer leads
+	next        paxos.Slot // a leader's next free slot
+	applied     []uint32   // what a learner has applied, as vote IDs
+	cloneReason string     // why the role takes an acceptor for a clone, or ""
 }
 
 // output is what a role asked to persist and to send in one step.

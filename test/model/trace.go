@@ -49,7 +49,8 @@ func (s *search) explain(found []finding) *Violation {
 	return v
 }
 
-// describeStep describes one step: what happened, what was written, and what was sent.
+// describeStep describes one step of the node at index: what happened, what was written, and what was sent. space.go
+// explains how a step is encoded.
 func (w *stateSpace) describeStep(cache *roleCache, before, after *state, index int, step uint32) []string {
 	name, arg := nodeNames[index], step&stepArgMask
 	old, now := w.nodes.get(before[index]), w.nodes.get(after[index])

@@ -25,13 +25,15 @@ type Ticket struct {
 	// Copies returns the bytes that the front end needs to send an answer of this size. Nil stands for three copies.
 	Copies func(size int64) int64
 
+	// processors and open are the accounts Budget.Processors and Budget.Open.
 	processors, open *Account
 	derived          *derivedLimits // nil for no limits
 	body, answer     int64          // how many bytes of Hold are for the body, and for the answer
 	failedCost       int64          // the cost for which Answer last failed
 	fitStart         time.Time      // the start of the outermost Fit; zero outside of it
 	releaseShared    func()         // the callback of Share, or nil
-	turn             *processorTurn
+	// turn is the request's turn at a processor, which a large read needs, or nil.
+	turn *processorTurn
 }
 
 // Ticket returns a ticket that holds nothing.
@@ -131,8 +133,8 @@ func (t *Ticket) WholeAnswer(size int64) error {
 	return err
 }
 
-// Cover is like Answer, but cost already includes all copies. A cost larger than the account reserves the whole
-// account, so that such answers are served one at a time.
+// Cover is like Answer, but cost already includes all copies. A cost up to FreeBytes needs no reservation. A cost
+// larger than the account, up to Largest, reserves the whole account, so that such answers are served one at a time.
 func (t *Ticket) Cover(cost int64) error {
 	if t == nil || cost <= max(t.answer, FreeBytes) {
 		return nil
@@ -149,7 +151,7 @@ func (t *Ticket) Cover(cost int64) error {
 	return ErrBusy
 }
 
-// Force is like Cover, for an answer that must not be refused. See Hold.Force.
+// Force is like Cover, for an answer that must not be refused: it counts the bytes even if they do not fit.
 func (t *Ticket) Force(cost int64) {
 	if t != nil && cost > max(t.answer, FreeBytes) {
 		t.Hold.Force(cost - t.answer)

@@ -118,7 +118,8 @@ func (o Options) initialNodes() (list []Node) {
 	return list
 }
 
-// nodes lists the nodes that the cluster has now, by role and number.
+// nodes lists the nodes that the cluster has now, by role and number. They have no DNS address if the cluster requires
+// certificates, because DNS would answer anybody.
 func (o Options) nodes() (list []Node) {
 	first := o.initialNodes()
 	for r := range roles {

@@ -28,7 +28,8 @@ var errPartial = exit.Errorf(exit.Usage,
 		"quorum; if it has diverged, name its learner/broken.backup",
 	"this is not a whole state: a DiskMachine keeps its data in its own files, not in the learner's snapshots")
 
-// readState reads a state of either kind. It keeps no data of a custom state: see loadFile.
+// readState reads a state of either kind. For the store, spill may move each value out of memory. Of a custom state it
+// keeps no data, which is read again when it is needed: see loadFile.
 func readState(r io.Reader, spill kv.Spill) (paxos.State, error) {
 	in := bufio.NewReader(r)
 	switch mark, _ := in.Peek(len(custom.Mark)); string(mark) {
@@ -40,7 +41,8 @@ func readState(r io.Reader, spill kv.Spill) (paxos.State, error) {
 	return kv.ReadSpilling(in, spill)
 }
 
-// holdsCustomState reports whether a backup seems to hold a custom state.
+// holdsCustomState reports whether a backup seems to hold a custom state: custom.Mark follows the header of the file
+// and that of its first chunk.
 func holdsCustomState(backup *bufio.Reader) bool {
 	head, _ := backup.Peek(snapshot.RootHeadBytes - len(snapshot.RootMark) + len(custom.Mark))
 	return bytes.HasSuffix(head, []byte(custom.Mark))

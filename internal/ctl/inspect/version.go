@@ -32,6 +32,8 @@ type versionResult struct {
 	Cluster *client.ClusterVersion `json:"cluster,omitempty"`
 }
 
+// Version returns the command paxosctl version. It always prints the program's version. A cluster that does not answer
+// is an error only if the command line names a cluster, or asks to raise its version.
 func Version(env *cli.Env) *cobra.Command {
 	raise := false
 	cmd := &cobra.Command{
@@ -73,7 +75,9 @@ data, and leaves it untouched. paxosctl status shows each node's release.`,
 	return cmd
 }
 
-// clusterVersion asks the learners for the version, and raises it if raise is set.
+// clusterVersion asks the learners for the version, and raises it if raise is set. Unless the command line names a
+// cluster (clusterNamed), it asks only a cluster that is saved or named by a variable, and waits at most
+// versionTimeout.
 func clusterVersion(env *cli.Env, cmd *cobra.Command, clusterNamed, raise bool) (v client.ClusterVersion, err error) {
 	ctx, cancel := env.CommandContext(cmd)
 	defer cancel()

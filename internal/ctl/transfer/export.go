@@ -32,8 +32,10 @@ type exportCmd struct {
 	noLeased  bool
 	overwrite bool
 
+	// annotations are the hidden keys, such as Consul's flags, that are exported with the keys that they describe.
 	annotations annotations
-	sawCatalog  bool
+	// sawCatalog is set if a key of the catalog of services was left out.
+	sawCatalog bool
 }
 
 type exportResult struct {

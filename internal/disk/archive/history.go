@@ -51,7 +51,7 @@ func (h *History) add(timeline Catalog) {
 }
 
 // contains reports whether a timeline's log is a prefix of h's log. Two logs with the same era at a slot are equal up
-// to that slot.
+// to that slot, so it looks in h for the era of the timeline's last slot.
 func (h *History) contains(timeline Catalog) bool {
 	end := timeline.lastFile()
 	if end.Last == 1 { // all histories of a cluster begin alike, before the first era

@@ -15,7 +15,8 @@ import (
 // files can restore.
 
 // prune removes the files that are not needed to restore any moment within the period KeepFor. It first verifies the
-// anchors, which are the bases that make those files unneeded.
+// anchors, which are the bases that make those files unneeded. It verifies one anchor in each round and then surveys
+// again, because a damaged anchor changes which files are needed.
 func (in *inspector) prune(ctx context.Context, c Catalog) error {
 	if time.Since(in.refusedAt) < in.KeepFor/2 {
 		return errLocked // do not retry yet: each attempt would read the anchors again
@@ -55,6 +56,7 @@ func (in *inspector) verifyBase(ctx context.Context, base *File) (bool, error) {
 	return !isDamaged, err
 }
 
+// errLocked is the error of prune for half of KeepFor after the place has refused to remove a file.
 var errLocked = errors.New("the place refuses to remove files: allow that, or raise --keep-for above its retention")
 
 // findUnneeded returns the files that can be removed, and the bases that replace them. It uses the earliest of all
@@ -71,8 +73,9 @@ func (in *inspector) findUnneeded(ctx context.Context, s Survey) (unneeded, anch
 	}
 }
 
-// nowByLogTime returns the time of the newest segment in files, plus the log time that has passed since. It returns now
-// if there is no such segment, or if that segment has no log time, as in release 6.
+// nowByLogTime estimates the current time without reading a wall clock. It returns the time of the newest segment in
+// files, plus the log time that has passed since. It returns now if there is no such segment, or if that segment has no
+// log time, as in release 6.
 func (in *inspector) nowByLogTime(ctx context.Context, files Catalog, now time.Time) (time.Time, error) {
 	files = files.Where(func(f *File) bool { return !f.IsBase && f.Damage == "" })
 	slices.SortFunc(files, func(a, b *File) int { return b.EffectiveTime().Compare(a.EffectiveTime()) })
@@ -90,6 +93,8 @@ func (in *inspector) nowByLogTime(ctx context.Context, files Catalog, now time.T
 	return now, nil
 }
 
+// remove removes the unneeded files from the place until one removal fails, and makes the rest of c the follower's
+// catalog.
 func (in *inspector) remove(ctx context.Context, c, unneeded Catalog) (err error) {
 	if len(unneeded) == 0 {
 		return nil

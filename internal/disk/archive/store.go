@@ -12,11 +12,14 @@ import (
 	"paxos/internal/disk/snapshot"
 )
 
-// This file writes the archive's two kinds of files. A segment holds log entries, and a base is a full backup. A mark
-// is a segment without entries, which records that the log was idle.
+// This file writes the archive's two kinds of files to its place, a directory or a bucket. A segment holds log entries,
+// and a base is a full backup. A mark is a segment without entries, which records that the log was idle.
 
-// storeSegments stores the queued segments in order. After ctx has ended, it only drains the queue. It removes the mark
-// of an idle log once the next file, which starts at the same slot, is stored.
+// storeSegments stores the queued segments in order. After ctx has ended, it only drains the queue.
+//
+// A mark is needed only until the next file that starts at the same slot. So storeSegments skips a mark if another
+// segment is already queued, and removes a stored mark once that next file is stored. If the place refuses a removal,
+// storeSegments tries no more, and leaves the marks to prune.
 func (s *followRun) storeSegments(ctx context.Context) {
 	var lastMark *Segment
 	mayRemove := true
@@ -25,7 +28,7 @@ func (s *followRun) storeSegments(ctx context.Context) {
 			!s.retryJob(ctx, jobStoreLog, func() error { return s.storeSegment(ctx, segment) }) {
 			continue
 		}
-		if lastMark != nil && lastMark.First == segment.First && mayRemove { // otherwise prune removes it
+		if lastMark != nil && lastMark.First == segment.First && mayRemove {
 			mayRemove = !errors.Is(s.Place.Remove(ctx, lastMark.Name()), backups.ErrRefused)
 		}
 		if lastMark = segment; !segment.isIdle {
@@ -51,7 +54,7 @@ func (s *followRun) storeSegment(ctx context.Context, segment *Segment) error {
 	return backups.Put(ctx, s.Place, segment.Name(), content)
 }
 
-// baseLoop writes a base whenever one is due.
+// baseLoop writes a base whenever one is due, and once at the start if the user has asked for that (Anew).
 func (s *followRun) baseLoop(ctx context.Context) {
 	for ; ctx.Err() == nil; sleep.For(ctx, pollEvery) {
 		if (s.Anew || s.progress.needsBase()) &&

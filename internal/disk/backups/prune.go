@@ -31,8 +31,8 @@ type Backup struct {
 // IsGood reports whether Inspect has found nothing wrong.
 func (b *Backup) IsGood() bool { return b.Damage == nil && b.ReadError == nil }
 
-// Backups returns a cluster's backups in a place, oldest first. The zero cluster selects all clusters. Files with other
-// names are left out.
+// Backups returns a cluster's backups in a place (a directory or a bucket), oldest first. The zero cluster selects all
+// clusters. Files with other names are left out.
 func Backups(ctx context.Context, p Place, cluster paxos.ClusterID) ([]Backup, error) {
 	list, err := listBackups(ctx, p, cluster)
 	if err != nil {

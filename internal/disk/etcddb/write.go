@@ -137,7 +137,7 @@ func (w *Writer) Put(k kv.KeyValue) error {
 	})
 }
 
-// Delete implements kv.Exporter.
+// Delete implements kv.Exporter. etcd marks a deletion by a 't', for tombstone, at the end of the database key.
 func (w *Writer) Delete(key string, at kv.Revision) error {
 	return w.addChange(append(w.nextChange(at), 't'), &mvccpb.KeyValue{Key: []byte(kv.FlatName(key))})
 }

@@ -16,6 +16,7 @@ import (
 type journal struct {
 	Source
 	batches []batch // sorted by first slot, once all segments are read
+	// damaged counts the parts of the segments that cannot be read.
 	damaged int
 
 	next   int     // the index of the first batch that vote has not opened
@@ -113,7 +114,8 @@ func (b *batch) read() (records []paxos.AcceptedRecord) {
 	return records
 }
 
-// vote implements Source.Vote.
+// vote returns the value of the journal's vote for a slot under a ballot. It implements Source.Vote, whose slots ascend
+// from call to call, so it keeps in memory only the batches that may hold this slot or a later one.
 func (j *journal) vote(_ context.Context, slot paxos.Slot, ballot paxos.Ballot) (*paxos.Value, error) {
 	for ; j.next < len(j.batches) && j.batches[j.next].first <= slot; j.next++ {
 		j.opened = append(j.opened, j.batches[j.next])

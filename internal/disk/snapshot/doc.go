@@ -46,7 +46,8 @@
 //
 // # Roots
 //
-// A Shelf may keep most of a state in data files of its own (shelf.go). The Keeper then saves a root. That is a
+// The Keeper is the type that saves snapshots. A Shelf may keep most of a state in data files of its own (shelf.go).
+// The Keeper then saves a root, which lists those files and holds the rest of the state as its body. A root is a
 // snapshot file with this payload, in which numbers are varints, and names and notes follow their lengths:
 //
 //	| "root" 1 | bytes of the list | n | n × (name, size, note) | body |

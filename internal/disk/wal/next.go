@@ -49,8 +49,9 @@ func DropNext(fsys FS, dir string) error {
 }
 
 // Switch replaces the current files by the files of Next if these include the identity, and otherwise removes the files
-// of Next. The old files are renamed as by PutAside. After a crash, the next call continues the switch. The directory
-// must not be in use.
+// of Next. PutAside first renames the old identity, the journal and the files whose names have the given endings. The
+// new identity gets its name last, so after a crash the next call continues the switch. The directory must not be in
+// use.
 func Switch(fsys FS, dir string, endings ...string) error {
 	names, err := fsys.ReadDir(dir)
 	if err != nil {

@@ -121,7 +121,8 @@ func (c *checkBody) UnmarshalJSON(b []byte) error {
 	}.withScope().decode(b)
 }
 
-// serviceFields adds the fields that a service has in both kinds of registration.
+// serviceFields adds to f the fields that a service has in both kinds of registration: with the agent (parseService),
+// and through the catalog (externalService).
 func serviceFields(d *catalog.Definition, f fieldMap) fieldMap {
 	maps.Copy(f, fieldMap{
 		"ID": &d.ID, "Address": &d.Address, "Port": &d.Port, "Tags": &d.Tags, "Meta": &d.Meta,

@@ -13,7 +13,8 @@ import (
 // enforces the lock delay. A tree is all keys with one prefix.
 
 // conditions returns the comparisons that hold as long as simulating the draft again would produce the same writes.
-// They omit the value of a key that is only overwritten, so plain PUTs of one key do not conflict with each other.
+// They omit the value of a key that is only overwritten, so plain PUTs of one key do not conflict with each other. They
+// also require that the draft's sessions still exist, and that the lock delays in its deleted trees are unchanged.
 func (d *draft) conditions() (list []kv.Compare) {
 	equal := func(s kv.Span, target kv.Target, n uint64) {
 		list = append(list, kv.Compare{Span: s, Target: target, Relation: kv.Equal, Number: n})
@@ -108,6 +109,8 @@ func putOp(s kv.Span, old *kv.KeyValue, value string, lease kv.LeaseID) kv.Op {
 	return kv.Op{Put: &kv.Put{Key: s.Key, Value: value, Lease: lease}}
 }
 
+// appendWrites appends the operations that store a changed Consul key: the key itself, and its annotation and its guard
+// if they have changed.
 func (k *draftKey) appendWrites(list []kv.Op) []kv.Op {
 	key := keySpan(k.Key)
 	if k.exists() {

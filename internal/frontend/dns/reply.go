@@ -97,7 +97,9 @@ func (r *reply) answer(registry *catalog.Registry, q dns.Question) {
 	}
 }
 
-// resolve adds the records of a name without its domain and datacenter, and reports whether the name exists.
+// resolve adds the records of a name without its domain and datacenter, and reports whether the name exists. The forms
+// are [TAG.]NAME.service, _NAME._TAG[.service] (where _tcp means any tag), NODE.node, and HEX.addr, which encodes an IP
+// address.
 func (r *reply) resolve(t *catalog.Table, labels []string) bool {
 	name, isService := cutLast(labels, "service")
 	n := len(name)

@@ -60,9 +60,10 @@ type watcher struct {
 	*flat.Watcher
 	createdAt     kv.Revision // the store's revision when the watcher was created
 	wantsProgress bool
-	idle          bool // the watcher had no event since the last tick
+	idle          bool // the watcher had no event since the last call of notifyIdleWatchers
 }
 
+// alwaysReady is a closed channel. sendNext returns it to be called again without waiting.
 var alwaysReady = func() <-chan struct{} {
 	c := make(chan struct{})
 	close(c)
@@ -206,6 +207,7 @@ func (w *watchStream) cancel(target *watcher, r *pb.WatchResponse) error {
 	return w.send(w.store.Revision(), r)
 }
 
+// deliver sends the events of a delivery, or cancels its watcher if the delivery holds an error.
 func (w *watchStream) deliver(d *flat.Delivery) error {
 	target := w.watchers[d.Watcher.ID]
 	if e, ok := errors.AsType[*serve.Error](d.Err); ok && e.Code == kv.FailCompacted {

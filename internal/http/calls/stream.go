@@ -68,8 +68,9 @@ type Stream struct {
 	// TakesReads is set if a stream of commands also carries reads.
 	TakesReads bool
 
-	conn     io.ReadWriteCloser
-	cancel   context.CancelFunc
+	conn   io.ReadWriteCloser
+	cancel context.CancelFunc
+	// window is the number of units that may be in flight (see unitBytes), and capacity holds the free ones.
 	window   int64
 	capacity *semaphore.Weighted
 	opened   time.Time
@@ -140,7 +141,8 @@ func (s *Stream) Do(ctx context.Context, c *Call, q Request) error {
 	return c.err
 }
 
-// acquireWindow takes units of the window. If it is full, acquireWindow waits, unless Address.Window is set.
+// acquireWindow takes units of the window. If the window is full, it waits until c.Deadline. It fails at once instead
+// if Address.Window or c.NoWait is set.
 func (s *Stream) acquireWindow(ctx context.Context, c *Call, units int64) error {
 	if s.capacity.TryAcquire(units) {
 		return nil

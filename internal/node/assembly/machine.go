@@ -29,9 +29,11 @@ type Machine struct {
 	options  Options
 	settings *config.Machine
 	gossip   *gossip.Gossip
-	hubs     transport.Machine
-	lives    transport.LifeStore
-	metrics  *metrics.Page
+	// hubs passes messages between the nodes in memory. lives is what they have seen of the acceptors' disks, by which
+	// they recognise a copied or rolled-back disk.
+	hubs    transport.Machine
+	lives   transport.LifeStore
+	metrics *metrics.Page
 
 	mu               sync.Mutex
 	serving          map[paxos.RoleName]servingNode

@@ -64,7 +64,8 @@ func needsCertificate(detail string) error {
 		"use an operator's certificate of this cluster, with the URI paxos:CLUSTER/operator/NAME")
 }
 
-// secure calls tlsnet.Identity.Accept with this port's TLS terms, and reports each failed handshake.
+// secure performs the TLS handshake of a new connection, of which the bytes first were already read. It returns the
+// names in the peer's certificate, and reports a failed handshake to the port's Faults.
 func (s *Server) secure(raw net.Conn, first []byte) (*tlsnet.Conn, certs.Names, error) {
 	c, names, err := s.links.Hub.Dialer.Identity.Accept(raw, first, tlsnet.Terms{Policy: s.Settings.TLS.Policy})
 	if err != nil {
@@ -148,8 +149,9 @@ func (s *Server) checkTLS(r *http.Request) error {
 		"use https:// and the cluster's authority; this request was sent unencrypted")
 }
 
-// checkSendersRule refuses a request from a node that enforces less than required. It allows a request that opens a
-// stream, because the stream tells that node the rule. The check is needed because a client service that has just
+// checkSendersRule refuses a request from a node that enforces less TLS than required. A node states its rule, the TLS
+// requirement that it knows, in tlsnet.HeaderRule. A request that opens a stream (it has transport.HeaderFrom) is
+// allowed, because the stream tells that node the rule. The check is needed because a client service that has just
 // started may forward a read before it has any stream.
 func checkSendersRule(header http.Header, required tlsnet.Requirement) error {
 	text := header.Get(tlsnet.HeaderRule)

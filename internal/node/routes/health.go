@@ -34,6 +34,7 @@ func (s *Server) roleStatus() any {
 
 const noCluster = "no quorum of acceptors has said yet which cluster this is"
 
+// getHealth answers GET /health with the node's state. Unless the status is "ok", the field Why explains it.
 func (s *Server) getHealth(c *gin.Context) error {
 	h := api.Health{Node: s.Settings.ID, Role: s.Settings.Role, Status: "ok", Version: s.port.Version,
 		Start:   s.links.Hub.Start(),
@@ -95,8 +96,9 @@ func (s *Server) getHealth(c *gin.Context) error {
 	return httpio.Reply(c, http.StatusOK, h)
 }
 
-// addWriteStatus records in h whether writes are served. A standalone proposer, acceptor or learner takes no writes
-// from users, so its status stays that of its role.
+// addWriteStatus records in h whether writes are served. It adds nothing in a process with only a learner, which cannot
+// tell. A standalone proposer, acceptor or learner takes no writes from users, so its status stays that of its role,
+// unless it is isolated.
 func (s *Server) addWriteStatus(ctx context.Context, h *api.Health) {
 	j := s.Judge(ctx)
 	if j.Partial {
@@ -196,6 +198,7 @@ func (s *Server) checkCertificate() error {
 // checkConnections returns an error if the node is a client service that refuses the requests of new connections.
 func (s *Server) checkConnections() error { return WriteStatus{Obstacle: s.whyNoConnections()}.Err() }
 
+// whyNoConnections returns which resource a client service lacks for new connections, as a sentence, or "".
 func (s *Server) whyNoConnections() string {
 	if lack := s.Budget.Lacks(); lack != "" && s.role.Session != nil {
 		return fmt.Sprintf("%s has no %s left for new connections", s.Settings.ID, lack)
@@ -217,7 +220,8 @@ func (s *Server) CheckRoom(context.Context) error {
 	return nil
 }
 
-// CheckReady returns why the node is not ready, or nil.
+// CheckReady returns why the node is not ready, or nil. A replica's learner that was ready stays ready while it makes
+// progress, even if a long turn keeps its loop from answering (see awaitProgress).
 func (s *Server) CheckReady(ctx context.Context) error {
 	if s.awaitProgress(ctx) {
 		return nil

@@ -18,7 +18,8 @@ const (
 	maxHold     = 30 * time.Minute
 )
 
-// postHold keeps a proposer from leading for a time. It answers when the proposer no longer leads.
+// postHold keeps a proposer from leading for a time, so that a person can run a round of Paxos by hand. It answers when
+// the proposer no longer leads.
 func (s *Server) postHold(c *gin.Context) error {
 	text := c.DefaultQuery("for", defaultHold.String())
 	length, err := time.ParseDuration(text)

@@ -43,16 +43,17 @@ type Server struct {
 	Router *Router
 	HTTP   *http.Server
 
-	role       Role
-	links      Links
-	port       Port
+	role  Role
+	links Links
+	port  Port
+	// stamp is a hash of the acceptors in the settings. A sender's stamp is compared with it.
 	stamp      paxos.Stamp
 	ready      atomic.Bool                // a learner or client service has been ready once
 	voteStatus atomic.Pointer[voteStatus] // of an acceptor
 	witness    *acceptor.Witness          // of an acceptor
 	installing *semaphore.Weighted        // held while a learner receives and saves a state
 	replica    replicaMachine             // of a replica's learner; otherwise nil
-	wasReady   atomic.Bool                // see followReadiness
+	wasReady   atomic.Bool                // a replica's learner could serve reads after its last turn
 }
 
 // HTTP limits that are not configurable.

@@ -10,9 +10,10 @@ import (
 	"paxos/paxos"
 )
 
-// A life is a disk's counts of starts and records, which reveal a clone. An acceptor's handshake reports the lives that
-// its process has seen. Each value of these headers is the JSON of a paxos.Remembered. HeaderLife has the disks of the
-// receiver's own machine, and HeaderOtherLives the rest, because the previous release accepts only the former.
+// A life is a disk's counts of starts and records, which reveal a clone: a disk that was copied or rolled back. An
+// acceptor's handshake reports the lives that its process has seen. Each value of these headers is the JSON of a
+// paxos.Remembered. HeaderLife has the disks of the receiver's own machine, and HeaderOtherLives the rest, because the
+// previous release accepts only the former.
 const (
 	HeaderLife       = "Paxos-Life"
 	HeaderOtherLives = "Paxos-Other-Lives"

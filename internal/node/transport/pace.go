@@ -20,7 +20,9 @@ import (
 // answerTime is how long a peer may take to answer, in addition to the round trip.
 const answerTime = 400 * time.Millisecond
 
-// pacing is the part of a sendQueue that is in use while its stream is open.
+// pacing is the part of a sendQueue that is in use while its stream is open. held has the messages that wait for room
+// in the window. A lossFrame tells the peer that a message for it was dropped. A lagFrame tells the peer that its bytes
+// arrive although this node has not answered yet (lag.go).
 type pacing struct {
 	window      *window         // nil while no stream is open
 	held        []queuedMessage // oldest first
@@ -31,7 +33,7 @@ type pacing struct {
 	congestedAt time.Time // when either side last saw congestion and progress
 	lossDue     bool      // a lossFrame has yet to be sent
 
-	unansweredSince time.Time // see recordArrival
+	unansweredSince time.Time // since when bytes have arrived without an answer, or zero
 	laggedAt        time.Time // when a lagFrame was last sent or received
 }
 
@@ -74,7 +76,8 @@ func (q *sendQueue) releaseLocked() {
 	}
 }
 
-// overtakeLocked reports whether m may overtake the held messages, outside the window. Only a small Propose may. A
+// overtakeLocked reports whether m may overtake the held messages, outside the window, and if so counts its bytes. Only
+// a small Propose may, and only while no other small Propose is held. Few bytes may overtake between two receipts. A
 // Propose that is to be forwarded keeps its order, because a leader drops an attempt that has been overtaken.
 func (q *sendQueue) overtakeLocked(m queuedMessage) bool {
 	if len(q.held) == 0 || q.overtaken >= minWindow/marksPerWindow || !isSmallPropose(m) ||
@@ -111,7 +114,8 @@ func (q *sendQueue) recordLossLocked() {
 	q.losses, q.lossDue, q.unansweredSince = q.losses+1, q.window != nil, time.Time{}
 }
 
-// handleControlFrame handles a frame from the peer that has only a header.
+// handleControlFrame handles a frame from the peer that has only a header: a report of a loss or of lag, a receipt, or
+// a mark, which it answers with a receipt.
 func (q *sendQueue) handleControlFrame(kind frameKind) error {
 	defer q.flush()
 	q.mu.Lock()

@@ -6,8 +6,8 @@ import (
 	"paxos/paxos"
 )
 
-// Update is one message of the feed. A snapshot has every field. A change omits what has not changed, and its Events
-// and Samples are additions.
+// Update is one message of the feed that keeps the web page up to date. It is either a snapshot, which has every field,
+// or a change. A change omits what has not changed, and its Events and Samples are additions.
 type Update struct {
 	Nodes  []Node      `json:"nodes,omitempty"`
 	Events []api.Event `json:"events,omitempty"`
@@ -57,8 +57,9 @@ type Node struct {
 	TimeoutMillis int64 `json:"timeout_ms,omitempty"`
 }
 
-// Sample has the rates per second and the mean latencies in milliseconds since the previous sample. A latency is nil
-// if nothing was measured.
+// Sample has the rates per second (Commands, Slots, Reads) and the mean latencies in milliseconds since the previous
+// sample. Choose is the latency of phase 2, Sync that of a disk's sync, and Read that of a read. A latency is nil if
+// nothing was measured.
 type Sample struct {
 	Time     int64    `json:"time"` // in Unix milliseconds
 	Commands float64  `json:"commands"`

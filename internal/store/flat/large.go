@@ -21,7 +21,8 @@ const (
 	logEvery       = time.Minute
 )
 
-// askWithinMemory is like ask, but lowers the limit of a range until its answer fits into the memory of both nodes.
+// askWithinMemory is like ask, but lowers the limit of a range until its answer fits into the memory of both this node
+// and the learner. If the query is not a single range, or one key is still too large, it records the read and fails.
 func (s *Store) askWithinMemory(ctx context.Context, by store.Caller, fresh Freshness,
 	q *query.Query) (query.Answer, error) {
 	for {

@@ -29,13 +29,15 @@ func MachineFlags(set *pflag.FlagSet) *Machine {
 // Check derives the settings of the machine's nodes, and validates them.
 func (m *Machine) Check() error { return cmp.Or(m.Machine.Check(), m.checkStore()) }
 
-// Read is Settings.Read for a machine.
+// Read completes the parsed flags from the environment, and checks the result. The warnings are for the log.
 func (m *Machine) Read(set *pflag.FlagSet, n *network.Network) (warnings []string, err error) {
 	warnings, err = m.Machine.Read(set, n)
 	unknown, misspelt := m.Common.checkVariableNames()
 	return append(warnings, unknown...), cmp.Or(misspelt, err, m.checkStore())
 }
 
+// checkStore derives each node's settings of the store from the common ones, and validates them. Only the client
+// service gets the front ends for etcd, Consul and DNS.
 func (m *Machine) checkStore() error {
 	c := m.Common
 	if c.EtcdListen+c.ConsulListen+c.DNSListen != "" && !slices.Contains(m.Roles, string(paxos.ClientRole)) {

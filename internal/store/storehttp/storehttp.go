@@ -88,7 +88,8 @@ var statuses = map[serve.Code]int{
 	kv.FailKeys:            http.StatusInsufficientStorage,
 }
 
-// Problem is like httpbase.Problem, but also knows the store's errors.
+// Problem converts an error to the body of an error response (RFC 9457). Unlike httpbase.Problem, it knows the HTTP
+// statuses of the store's errors, and adds the key's current state if the error carries it.
 func Problem(err error) *httpbase.ProblemDetails {
 	p := httpbase.Problem(err)
 	e, ok := errors.AsType[*serve.Error](err)
@@ -104,7 +105,8 @@ func Problem(err error) *httpbase.ProblemDetails {
 	return p
 }
 
-// CompactJSON encodes an answer, which may hold keys that are not UTF-8.
+// CompactJSON encodes an answer that may hold keys which are not UTF-8. encoding/json would garble such a key, so only
+// its base64 form is kept (see api.ShownJSON).
 func CompactJSON(v any) ([]byte, error) {
 	b, err := httpbase.EncodeJSON(v)
 	return api.ShownJSON(b), err

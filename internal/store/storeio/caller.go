@@ -19,7 +19,9 @@ import (
 	"paxos/paxos"
 )
 
-// CredentialsOf returns the credentials of a request.
+// CredentialsOf returns the credentials of a request. A client service may name a user whose certificate it has
+// verified itself, and that name takes precedence. Otherwise the credentials come from an authorization header, or from
+// the certificate of the connection.
 func CredentialsOf(r *http.Request) store.Credentials {
 	peer := httpio.Peer(r.Context())
 	name, err := url.PathUnescape(r.Header.Get(storehttp.HeaderCertificate))
@@ -40,10 +42,15 @@ type caller struct {
 	store.Caller
 	logins    *logins.Cache
 	proof     store.Credentials
-	unchecked bool // the credentials were not checked for this request
+	unchecked bool // the login may be out of date: no learner has checked a password or token for this request
 }
 
-// Identify is middleware that authenticates the caller. The following handlers get the result from CallerOf.
+// Identify is middleware that authenticates the caller, from the cache of logins if possible. The following handlers
+// get the result from CallerOf.
+//
+// Identify also sets the name under which the request queues for memory, so that callers are served fairly. That is the
+// user, or else the caller's address. A learner takes that address from the client service that has forwarded the
+// request.
 func (e *Endpoint) Identify(c *gin.Context) {
 	identified := caller{logins: e.Logins, proof: origin(c.Request).ForwardedCredentials(CredentialsOf(c.Request))}
 	login, cached := e.Logins.Known(identified.proof)
@@ -75,8 +82,8 @@ func setCaller(c *gin.Context, identified caller) {
 	*c.Request = *c.Request.WithContext(context.WithValue(c.Request.Context(), callerKey{}, &identified))
 }
 
-// RetryableLoginError handles a request whose login was refused. If that login may be out of date, it drops it from the
-// cache and returns store.LoginEnded, which invites a retry. It returns nil if a retry cannot help.
+// RetryableLoginError handles a request whose login the store has refused. If that login may be out of date, it drops
+// the login from the cache and returns store.LoginEnded, which invites a retry. It returns nil if a retry cannot help.
 func RetryableLoginError(c *gin.Context) error {
 	identified, found := c.Request.Context().Value(callerKey{}).(*caller)
 	if !found || !identified.unchecked || identified.proof == (store.Credentials{}) {
@@ -95,7 +102,7 @@ func origin(r *http.Request) store.Caller {
 // IsIdentified reports whether Identify has let a request pass.
 func IsIdentified(c *gin.Context) bool { return c.Request.Context().Value(callerKey{}) != nil }
 
-// CallerOf returns the caller of a request.
+// CallerOf returns the caller that Identify has authenticated. If Identify has not run, the caller has no user.
 func CallerOf(c *gin.Context) store.Caller {
 	identified, found := c.Request.Context().Value(callerKey{}).(*caller)
 	if !found {
@@ -107,6 +114,7 @@ func CallerOf(c *gin.Context) store.Caller {
 // StreamCaller is the caller that opened a stream. It logs in again when its login expires or is refused. Only one
 // goroutine may call Caller; any may call Refuse.
 type StreamCaller struct {
+	// Origin is the caller as the connection identifies it, before any login.
 	Origin      store.Caller
 	Credentials store.Credentials
 	login       store.Login

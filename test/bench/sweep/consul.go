@@ -115,7 +115,8 @@ func (s *consulStore) addLockAndInstance(ctx context.Context, i int) error {
 	return err
 }
 
-// Do implements Store.
+// Do implements Store. It fills in the placeholders of the call's requests. {pod}, {session}, {service} and {port} vary
+// with n, {own} is a key of this machine, and {filled} is the index after the pods were written.
 func (s *consulStore) Do(ctx context.Context, name string, machine, n int) error {
 	call := consulCalls[slices.IndexFunc(consulCalls, func(c consulCall) bool { return c.name == name })]
 	requests := strings.NewReplacer("{pod}", podKey(n*7919%s.keys), "{own}", fmt.Sprint("own/", machine),

@@ -41,8 +41,10 @@ type conn struct {
 	eof                 bool  // the peer has ended its stream
 	failure             error // why the connection has failed, or nil
 
-	unsent, inflight   []segment
-	pending            int // bytes in both lists
+	unsent, inflight []segment
+	pending          int // bytes in both lists
+	// unacked counts the segments sent since the reverse direction last worked, and retries the failed attempts to send
+	// the next segment.
 	unacked, retries   int
 	nextSend, arrivals alarm
 }

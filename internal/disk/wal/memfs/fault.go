@@ -30,8 +30,8 @@ type Op struct {
 // Changes reports whether the operation is of a kind that changes the disk.
 func (o Op) Changes() bool { return o.Kind != OpenOp && o.Kind != ReadDirOp && o.Kind != ReadOp }
 
-// Fault makes an operation fail. A failed operation does nothing, but a write
-// still writes its first Short bytes, and a failed sync leaves the file's pages clean.
+// Fault makes an operation fail with Err. A failed operation does nothing, with two exceptions. A write still writes
+// its first Short bytes. A failed sync marks the file's pages as clean, so no later sync writes them.
 type Fault struct {
 	Err   error
 	Short int

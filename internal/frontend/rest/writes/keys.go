@@ -201,6 +201,8 @@ type swapJSON struct {
 	NewBase64 []byte          `json:"new_base64"`
 }
 
+// readChange turns the body of POST /kv/KEY into a write. An item to append is arbitrary JSON, which strict parsing
+// might refuse. So maskItems first replaces it by an index, and itemAt then looks it up.
 func (s *Server) readChange(key string, b []byte) (w store.Write, err error) {
 	masked, items := maskItems(b)
 	var m changeJSON
