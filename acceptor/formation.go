@@ -188,7 +188,9 @@ func (f *formation) whyInvalid(m paxos.Begin, own *paxos.Identity) string {
 	return ""
 }
 
-// lacksFloor reports whether a disk is forming a restored cluster and has no floor yet. See begin.go.
+// lacksFloor reports whether a disk is forming a restored cluster, but has not yet written its floor, the slot at which
+// the restored log begins. That is the case after a crash between the two writes. The disk then waits for another Begin
+// (see begin.go).
 func lacksFloor(id *paxos.Identity, log *voteLog) bool {
 	return id.Standing == paxos.Forming && len(id.Stores) > 0 && log.floor == 1
 }

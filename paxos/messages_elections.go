@@ -13,9 +13,10 @@ type Surveyed struct {
 	Question Number   `json:"question"`
 	Standing Standing `json:"standing"`
 	// Why explains why the acceptor does not vote, or is "".
-	Why    string    `json:"why"`
-	Store  StoreID   `json:"store"`
-	Life   Life      `json:"life"`
+	Why   string  `json:"why"`
+	Store StoreID `json:"store"`
+	Life  Life    `json:"life"`
+	// Stores lists the disks of the cluster's first members.
 	Stores []StoreOf `json:"stores"`
 	// Promise is the highest ballot the acceptor promised or accepted.
 	Promise Ballot `json:"promise"`
@@ -39,6 +40,7 @@ const NobodyListens uint32 = 1<<32 - 1
 // campaigning. It does not raise the acceptor's promise.
 type Heartbeat struct {
 	Ballot Ballot `json:"ballot"`
+	// Count numbers the heartbeats, and Heard repeats it. All slots below Chosen are chosen.
 	Count  Number `json:"count"`
 	Chosen Slot   `json:"chosen"`
 }

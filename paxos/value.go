@@ -95,8 +95,8 @@ const (
 	Expired
 	// Burnt: the key or name was cancelled through the log; the command never takes effect.
 	Burnt
-	// Late: the command was refused because it may repeat one that kv has forgotten (see Command.Admitted). No
-	// copy with this name has had an effect.
+	// Late: the command was refused because it may repeat one that the state machine has forgotten (see
+	// Command.Admitted). No copy with this name has had an effect.
 	Late
 )
 

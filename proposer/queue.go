@@ -23,6 +23,7 @@ type attempts struct {
 	count  int
 }
 
+// attempt is what attempts remembers of one session's latest Propose.
 type attempt struct {
 	number    paxos.Number
 	lastLarge paxos.Number // the number of the latest attempt that was not small (Propose.IsSmall)
@@ -118,6 +119,7 @@ func (q *queue) forget(name paxos.CommandName) {
 	delete(q.retries, name)
 }
 
+// flow holds the queued commands of one sender, either the small or the large ones, in the order of arrival.
 type flow struct {
 	sender   paxos.NodeID
 	large    bool
@@ -179,6 +181,7 @@ func (q *queue) push(commands []paxos.Command, w waiter) {
 	if q.pending == nil {
 		q.pending, q.retries = map[paxos.CommandName]bool{}, map[paxos.CommandName][]waiter{}
 	}
+	// added has the commands that are not pending yet. It shares the sender's slice until a command must be left out.
 	added := commands
 	for i := range commands {
 		c := &commands[i]
@@ -196,6 +199,7 @@ func (q *queue) push(commands []paxos.Command, w waiter) {
 			}
 		}
 	}
+	// Each run of small or of large commands goes to its flow.
 	for len(added) > 0 {
 		n := 1
 		for n < len(added) && isLarge(&added[n]) == isLarge(&added[0]) {

@@ -8,8 +8,8 @@ import (
 	"paxos/internal/rsm/custom"
 )
 
-// initialState returns the storage for the machine's state before the first command. Without that state, a machine
-// that keeps its data in a file of its own would apply the log twice after a restart.
+// initialState returns the storage for what the user's state machine held before the first command. Without that state,
+// a state machine that keeps its data in a file of its own would apply the log twice after a restart.
 //
 // The storage is normally a file. If a directory that is already in use lacks that file, the state is kept only in
 // memory: the machine passed to Open may not be new, and the file would make that mistake permanent.

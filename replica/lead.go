@@ -14,6 +14,7 @@ import (
 )
 
 const (
+	// claimEvery is how often a call of Lead that does not lead checks whether the last term has ended.
 	claimEvery   = 50 * time.Millisecond
 	maxTaskBytes = 255
 )
@@ -129,7 +130,7 @@ func contextError(ctx context.Context) error {
 	switch cause := context.Cause(ctx); {
 	case errors.Is(cause, ErrNotLeading):
 		return fmt.Errorf("%w: %w", ErrNotLeading, ctx.Err())
-	case errors.Is(cause, context.DeadlineExceeded): // see sleep.Limit
+	case errors.Is(cause, context.DeadlineExceeded): // a context of sleep.Limit shows its timeout only in its cause
 		return context.DeadlineExceeded
 	}
 	return ctx.Err()

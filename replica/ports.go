@@ -26,6 +26,7 @@ func osEnvironment() assembly.Environment {
 	return env
 }
 
+// portSystem is the operating system's network, except that closing a socket waits until its port is free.
 type portSystem struct{ network.System }
 
 func (s portSystem) Listen(at netip.AddrPort) (net.Listener, error) {

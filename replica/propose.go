@@ -76,6 +76,8 @@ func (r *Replica) submitInternal(ctx context.Context, body []byte) error {
 	return err
 }
 
+// submit hands p to the loop of this replica's client service, and waits for the answer. While p is certainly not
+// applied, it tries again until the deadline. p must not be used afterwards.
 func (r *Replica) submit(ctx context.Context, p *proposal) (result []byte, err error) {
 	for deadline := deadlineOf(ctx); ; {
 		client, err := r.await(ctx, &r.client)
@@ -137,9 +139,10 @@ type proposal struct {
 	key        string
 	command    []byte
 	isInternal bool   // command is an internal command of package custom, and is never bundled
-	term       uint64 // the term of Lead that must still last, or 0
-	ticks      int
-	answered   chan answer // receives one answer for each attempt
+	term       uint64 // the term (see Lead) that must still last when the command is applied, or 0
+	// ticks is how long the session may try the command; see ticksBefore.
+	ticks    int
+	answered chan answer // receives one answer for each attempt
 }
 
 // mayBundleWith reports whether two proposals may share a bundle.
@@ -147,6 +150,7 @@ func (p *proposal) mayBundleWith(q *proposal) bool {
 	return p.ticks == q.ticks && p.term == q.term && p.key == "" && q.key == "" && !p.isInternal && !q.isInternal
 }
 
+// answer is the outcome of one attempt at a proposal.
 type answer struct {
 	result []byte // shares the memory of a message
 	err    error
@@ -183,6 +187,7 @@ func (s *service) appendBundles(to []node.Question, list []*proposal) []node.Que
 	return to
 }
 
+// bodyOf returns the body of the command that carries a bundle. The bundle has the options of its first proposal.
 func (s *service) bodyOf(first *proposal, commands [][]byte) []byte {
 	if first.isInternal {
 		return bytes.Clone(first.command) // the proposal is reused

@@ -13,8 +13,8 @@ type Options struct {
 	// checked at the end, by Objections.
 	Live bool
 	// Snapshots is how many learners must have a slot in a snapshot before acceptors may truncate it. With 0, the judge
-	// checks only that truncated slots are chosen. It needs Live. In a cluster of five or more machines, the judge
-	// raises a number above 1 (see requiredCopies).
+	// checks only that truncated slots are chosen. It needs Live. In a cluster of five or more machines, the judge may
+	// require more learners than this, unless the number is 1 (see requiredCopies).
 	Snapshots int
 	// Absent lists acceptors whose records are not reported, although they may have voted. The judge does not object to
 	// anything that their votes could explain.
@@ -31,7 +31,7 @@ type Judge struct {
 
 	nodes     map[paxos.NodeID]*node
 	latest    *node       // caches the last lookup in nodes
-	acceptors []*acceptor // the disks that any configuration lists, in the order of their bits
+	acceptors []*acceptor // the disks that any configuration lists; a disk's index is its bit in a set of disks
 	disks     map[paxos.StoreOf]*acceptor
 	configurations
 	firstMember *paxos.Identity // the first member's identity that was written

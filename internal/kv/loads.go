@@ -32,7 +32,7 @@ func (u UserView) Deferring(l *Loads) UserView {
 	return u
 }
 
-// OnDisk is like View.OnDisk.
+// OnDisk reports whether the state keeps its values on disk.
 func (u UserView) OnDisk() bool { return u.view.onDisk }
 
 // set stores the value of a change: at once if l is nil, and otherwise in Load.

@@ -24,6 +24,7 @@ func (v *View) Get(key string) (kv KeyValue, ok bool) {
 // requested revision.
 func (v *View) Range(r Range) (RangeResult, *Failure) { return v.readRange(r, nil) }
 
+// readRange is Range. If deferred is not nil, the values that are on disk are left for deferred to load.
 func (v *View) readRange(r Range, deferred *Loads) (RangeResult, *Failure) {
 	if r.Revision == v.revision {
 		r.Revision = 0 // the same keys, found without their history
@@ -45,12 +46,14 @@ func (s *store) read(r Range, remaining *budget) (RangeResult, *Failure) {
 	if s.gaps.isSkippedRevision(&r) {
 		return RangeResult{}, failure(FailCompacted, "revision %d is from before these keys were imported", r.Revision)
 	}
+	// The current revision needs no history, unless the running command has already changed keys (s.sub > 0).
 	if remaining.flat && r.Revision == s.revision && s.sub == 0 {
 		r.Revision = 0
 	}
 	res := RangeResult{Revision: s.revision}
 	var fail *Failure
 	var unloaded []*change // the changes of res.KVs; no value is read from disk until all are known to fit
+	// collect adds a key to the result, and reports whether the walk should go on.
 	collect := func(c *change) bool {
 		if r.CountOnly || r.Limit > 0 && len(res.KVs) == r.Limit {
 			res.More = !r.CountOnly
@@ -79,6 +82,8 @@ func (s *store) read(r Range, remaining *budget) (RangeResult, *Failure) {
 	case r.NoCount:
 		s.walk(&r, remaining, collect)
 	case r.Revision != 0 && !(remaining.isQuery && s.hasFewChangesSince(r.Revision, r.Span)):
+		// At an old revision, count the keys by visiting all of them, also those beyond the limit. Only a query, whose
+		// cost need not be the same at all learners, may use countAt instead, where that is cheaper.
 		s.walk(&r, remaining, func(c *change) bool {
 			res.Count++
 			return collect(c) || fail == nil

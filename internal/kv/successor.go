@@ -44,6 +44,7 @@ func (v *View) LongSuccessor(now uint64) *View {
 	return v.successorAt(rsm.SkipTo(v.revision, now), now)
 }
 
+// successorAt returns a copy of v for a new cluster, at the given revision and without history.
 func (v *View) successorAt(revision Revision, now uint64) *View {
 	next := v.thaw()
 	next.log.BeginNewCluster(now)

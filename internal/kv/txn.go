@@ -28,6 +28,7 @@ type budget struct {
 
 const unlimited = math.MaxInt
 
+// newBudget returns a budget for the given bytes of results and visits of keys. Only a query has unlimited visits.
 func newBudget(bytes, visits int, flat bool) budget {
 	return budget{resultBytes: bytes, visits: visits, loads: maxLoads, maxResultBytes: bytes, flat: flat,
 		isQuery: visits == unlimited}
@@ -188,6 +189,7 @@ func (c *Compare) holdsFor(kv *KeyValue) bool {
 	return order < 0
 }
 
+// run executes the operations of a branch in order, and stops at the first failure.
 func (w *execution) run(ops []Op) ([]Response, *Failure) {
 	if len(ops) == 0 {
 		return nil, nil
@@ -207,6 +209,7 @@ func (w *execution) run(ops []Op) ([]Response, *Failure) {
 	return list, nil
 }
 
+// do executes one operation. A nested transaction takes the branch that chooseBranches has recorded in w.path.
 func (w *execution) do(o *Op) (Response, *Failure) {
 	switch {
 	case o.Put != nil:

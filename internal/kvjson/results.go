@@ -64,7 +64,7 @@ func ResponsesToJSON(list []kv.Response, ops []kv.Op) []api.OpAnswer {
 		default:
 			omitValue := op.Range != nil && op.Range.KeysOnly
 			if op.Range == nil && r.More && len(r.KVs) == 1 && r.KVs[0].Value == "" {
-				omitValue = true // usually an append, which omits the value
+				omitValue = true // this is usually an append's response, in which More says that the value is left out
 			}
 			a.Keys, a.Count, a.More = KeysToJSON(r.KVs, omitValue), paxos.Number(r.Count), r.More
 		}

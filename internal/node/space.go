@@ -39,6 +39,7 @@ func (d *Disk) Admit(turn uint64, e paxos.Envelope) error {
 	if size < reserve/64 {
 		reserve /= 2
 	}
+	// Add the journal's overhead: a tag takes 1/64 of each sector.
 	size += size/64 + proposalBytes*int64(len(m.Proposals))
 	if d.admittedBytes+size > left-reserve {
 		return fmt.Errorf("%s has no room for %d bytes: %d are left, and %d of them are reserved", d.dir, size,

@@ -48,6 +48,7 @@ type page struct {
 // noteHeader locates a note, and holds the fields that are needed to forget it.
 type noteHeader struct {
 	slot paxos.Slot
+	// used is the log time at which the key was used, from which its lifetime counts.
 	used paxos.LogTime
 	size uint32
 	end  uint32 // where its encoding ends in the page's text
@@ -228,6 +229,8 @@ func (l *ledger) drop() {
 	case l.count == 0:
 		l.first, l.base, l.pages, l.droppedPages, l.text, l.byHash = l.end, l.end, nil, 0, nil, map[uint32]uint32{}
 	case l.first-l.base == pageSize:
+		// The first page has no notes left. The array behind l.pages still references it, so copy that array when many
+		// such pages have gathered, or the page is large.
 		l.base, l.pages = l.first, l.pages[1:]
 		if l.droppedPages++; l.droppedPages > len(l.pages)/8 || len(p.text) >= pageText {
 			l.droppedPages, l.pages = 0, slices.Clone(l.pages)

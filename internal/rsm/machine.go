@@ -68,7 +68,8 @@ func (m *Machine) Restored() { m.snapshotDue = false }
 // whichever snapshot they were restored from.
 func (m *Machine) SnapshotDue() bool { return m.snapshotDue }
 
-// maxDropsPerSlot is how many expired idempotency keys a slot forgets, plus two for each of its commands.
+// maxDropsPerSlot is how many expired idempotency keys a slot forgets at most, apart from two more for each of its
+// commands.
 const maxDropsPerSlot = 256
 
 // Apply applies one slot, and returns an outcome for each command. After an error nothing has changed.
@@ -105,7 +106,8 @@ func (m *Machine) Apply(entry paxos.Entry) ([]paxos.Outcome, error) {
 	return outcomes, nil
 }
 
-// applyOnce executes a command, unless the table shows that an earlier copy was executed, or might have been.
+// applyOnce executes a command, unless the table of past commands shows that an earlier copy was executed, or might
+// have been.
 func (m *Machine) applyOnce(c *paxos.Command, at paxos.Outcome, traits *Traits) paxos.Outcome {
 	if c.Session == 0 {
 		if !traits.Idempotent {
@@ -123,7 +125,7 @@ func (m *Machine) applyOnce(c *paxos.Command, at paxos.Outcome, traits *Traits) 
 	}
 	outcome := m.app.Execute(c, at)
 	m.recordOutcome(c, outcome, at.Slot, m.time)
-	m.dropKeys(0) // not earlier: a forgotten key might come again in the same bundle
+	m.dropKeys(0) // only now, after the whole command: a key forgotten earlier might come again in the same bundle
 	m.enforceBounds(c.Session)
 	return outcome
 }
@@ -159,9 +161,9 @@ const (
 // that every save writes in full exceeds 1/logDivisor of that interval, the interval grows, up to SnapshotBytes.
 const incrementDivisor = 8
 
-// unsavedIncrements is how many increments a learner with a slow disk holds in memory. Together they may take as much
-// memory as the state's limit, which is what full snapshots need for a second state. A learner holds more increments
-// only if their log is below an eighth of that limit.
+// An increment is the changes between two incremental saves. unsavedIncrements is how many of them a learner with a
+// slow disk holds in memory. Together they may take as much memory as the state's limit, which is what full snapshots
+// need for a second state. A learner holds more increments only if their log is below an eighth of that limit.
 const unsavedIncrements = 5
 
 // increment holds the arguments of CountIncrement.
@@ -192,7 +194,9 @@ func (m *Machine) countTowardsSnapshot(entry *paxos.Entry) {
 	}
 }
 
-// interval returns the bytes between two snapshots.
+// interval returns the bytes of log between two snapshots. It is SnapshotBytes, or more for a large state (see
+// logDivisor), or less for an application that saves only its changes (see incrementDivisor). The rule depends on the
+// cluster's version, so that learners of different releases agree.
 func (m *Machine) interval() uint64 {
 	base, part := uint64(m.options.SnapshotBytes), (m.app.StoredBytes()+m.StoredBytes())/logDivisor
 	switch {

@@ -14,14 +14,16 @@ import (
 //   - the outcome from a majority of learners, if the own learner does not apply commands or is long overdue, or
 //   - the outcome on which all reachable learners agree, if the own learner does not apply commands.
 //
-// Until then the command stays pending and is resent. Learners report the first outcome again for each copy, so even
-// a learner that skipped the command by a snapshot reports it.
+// Until then the command stays pending and is resent. Learners report the first outcome again for each copy, so even a
+// learner that skipped the command by a snapshot reports it.
+//
+// The first report is also enough if no user waits for the command, or if the user only waits until it is chosen.
 func (s *Session) acceptsOutcome(p *pendingCommand, from paxos.NodeID, o paxos.Outcome) bool {
 	own, members := s.cfg.OwnLearner, s.adoption.Configuration
 	if own == "" || from == own || p.user == "" || p.untilChosen {
 		return true
 	}
-	p.proposer = "" // it got the command chosen, so do not avoid it
+	p.proposer = "" // this proposer got the command chosen, so the next resend need not avoid it
 	if !slices.ContainsFunc(p.reports, func(r Report) bool { return r.Learner == from }) {
 		p.reports = append(p.reports, Report{from, o})
 	}

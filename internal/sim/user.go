@@ -12,13 +12,13 @@ import (
 // It checks the answers, and records violations with World.object. To burn a key is to cancel it before it is used.
 type user struct {
 	w           *World
-	number      int
+	number      int // the index in World.users; -1 for a local caller that is not a user
 	call        *call
 	callCount   int
 	seen        map[string]string // by key, the value it read last
 	lease       kv.LeaseID
 	lastPut     *call         // the last put that is known to be applied
-	answer      paxos.Message // the answer in flight
+	answer      paxos.Message // the answer in flight, which answerer sent at the time departure
 	answerer    *process
 	departure   int64
 	idle        bool     // makes no more calls
@@ -44,12 +44,12 @@ type call struct {
 	askedAt      int64      // when a read was requested, on the learner's clock
 	lease        kv.LeaseID // the lease that the call keeps alive
 	server       *process
-	deadline     int64 // when the user gives up the current try
-	applied      bool  // set once any learner has applied the call
-	keyCancelled bool  // its idempotency key was burnt first
-	bundled      bool  // the last try was the second command of a bundle
-	position     logPosition
-	conditional  bool // a swap in a bundle; it has no idempotency key there, so it is tried only once
+	deadline     int64       // when the user gives up the current try
+	applied      bool        // set once any learner has applied the call
+	keyCancelled bool        // its idempotency key was burnt first
+	bundled      bool        // the last try was the second command of a bundle
+	position     logPosition // where the call took effect
+	conditional  bool        // a swap in a bundle; it has no idempotency key there, so it is tried only once
 }
 
 type callKind uint8
@@ -161,7 +161,7 @@ func (u *user) makeSwap(c *call) {
 	}
 }
 
-// part returns c as a part of a bundle.
+// part returns c as a part of a bundle, which is one command that carries several.
 func (c *call) part() kv.Part {
 	if c.conditional {
 		return kv.Part{Body: c.body}
@@ -198,7 +198,7 @@ func (c *call) idempotencyKey() string {
 	return name
 }
 
-// try sends the call to a random running node.
+// try sends the call to a random running node. While only the core is repaired (see World.heal), it picks a core node.
 func (u *user) try() {
 	w, c := u.w, u.call
 	if c.conditional && c.server != nil {
@@ -311,7 +311,7 @@ func (u *user) handleRead(m paxos.ReadIs) {
 	u.finish()
 }
 
-// finish ends the call, and schedules the next one.
+// finish ends the call, notes a success for the check of liveness (World.served), and schedules the next call.
 func (u *user) finish() {
 	w, c := u.w, u.call
 	u.call, u.answer = nil, nil
@@ -320,7 +320,7 @@ func (u *user) finish() {
 	}
 	if c.status == done && w.coreHealed && c.begun >= w.healedAt {
 		if c.kind == read {
-			w.served[1] = w.served[1] || c.maxAge == 0
+			w.served[1] = w.served[1] || c.maxAge == 0 // only a linearizable read counts
 		} else {
 			w.served[0] = true
 		}

@@ -82,9 +82,9 @@ func (s *Store) CheckStreamed(call Call, body []byte) (Request, error) {
 	return check(call, body, limits)
 }
 
-// Submit hands requests from CheckStreamed to the loop, in batches where it can. Small requests take the bypass around
-// the window, and the others wait for room in the window. Submit blocks until each request has entered one of the two,
-// or has been refused.
+// Submit hands requests from CheckStreamed to the loop, in batches where it can. The window limits the bytes of writes
+// in flight. Small requests take a bypass around it, and the others wait for room in it. Submit blocks until each
+// request has entered one of the two, or has been refused.
 func (s *Store) Submit(ctx context.Context, list []Submission) {
 	for begun := time.Now(); len(list) > 0; {
 		bypassing := 0

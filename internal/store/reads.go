@@ -50,8 +50,8 @@ type Source struct {
 // Reads are the reads that a client service needs: internal/store/learners implements them, and
 // storetest does for tests.
 type Reads interface {
-	// Place waits until a caller's place in the queue of a lock is the first or gone, or until the timeout, and returns
-	// the place's state. After an error, that state is unknown.
+	// Place waits until a caller's place (its entry in the queue of a lock or an election) is the first or gone, or
+	// until the timeout, and returns the place's state. After an error, that state is unknown.
 	Place(context.Context, Read, kv.Queue, Place) (Place, error)
 	// Lease returns the current state of a lease. If there is none, the error's code is NoLease.
 	Lease(context.Context, Read, kv.LeaseID) (Lease, error)

@@ -26,7 +26,7 @@ type logScript struct {
 	model   *kv.Machine // the reference store, in memory only
 	entries []paxos.Entry
 	states  [][]byte
-	sources map[paxos.Slot]*snapshot.Keeper // the other learner, by its newest slot
+	sources map[paxos.Slot]*snapshot.Keeper // the keeper of another learner, after its save of each slot
 }
 
 // commands generates the commands of the next slot. Slot 1 raises the cluster version to the newest, paxos.Reads.

@@ -12,7 +12,7 @@ import (
 
 // This file has the commands of a transcript's script that inject faults. In their error messages, a node is "on the
 // stage" if the script has created it.
-//
+
 // parseSet parses a list of nodes, such as "proposer1, acceptors". The word "rest" means every node that is not in
 // except.
 func (s *Runner) parseSet(text string, except []paxos.NodeID) ([]paxos.NodeID, error) {
@@ -105,6 +105,7 @@ func cmdRelease(s *Runner, args string) error {
 	return nil
 }
 
+// cmdDrop discards the messages in transit that match a filter.
 func cmdDrop(s *Runner, args string) error {
 	f, err := s.parseFilter(args)
 	if err == nil {
@@ -113,6 +114,7 @@ func cmdDrop(s *Runner, args string) error {
 	return err
 }
 
+// cmdRepeat sends the last delivered message that matches a filter again.
 func cmdRepeat(s *Runner, args string) error {
 	f, err := s.parseFilter(args)
 	if err == nil && !s.Repeat(f) {
@@ -174,7 +176,7 @@ func cmdKnock(s *Runner, args string) error {
 	})
 }
 
-// cmdWipe empties the disk of a node that is down.
+// cmdWipe empties the disk of an acceptor that is down.
 func cmdWipe(s *Runner, args string) error {
 	return s.forEachNode(args, func(a *node) error {
 		if a.role != nil || a.kind != paxos.AcceptorRole {

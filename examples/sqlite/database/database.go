@@ -116,7 +116,8 @@ func (db *DB) Receipts() (all [][]byte, _ error) {
 	return all, err
 }
 
-// Sync implements replica.Syncer. A checkpoint would not do, because a slow reader can prevent it.
+// Sync implements replica.Syncer. It rewrites user_version, unchanged, in a synced commit, which makes all earlier
+// commits durable too. A checkpoint would not do, because a slow reader can prevent it.
 func (db *DB) Sync() error {
 	version, err := db.writer.queryInternal("PRAGMA user_version")
 	if err != nil {
@@ -135,7 +136,9 @@ func (db *DB) Begin() (replica.Batch, error) {
 	return batch{db}, db.writer.execInternal("BEGIN IMMEDIATE")
 }
 
-// Apply runs a command as a transaction of its own: if it fails, it leaves no trace.
+// Apply runs a command as a transaction of its own: if it fails, it leaves no trace. A failed command is rolled back to
+// a savepoint. The first command of a batch needs none, and where a savepoint cannot undo the failure, redo repeats the
+// batch without the command.
 func (b batch) Apply(index uint64, logTime time.Duration, data []byte) ([]byte, error) {
 	s, hasSavepoint := appliedCommand{index: index, logTime: logTime}, len(b.succeeded) > 0
 	if err := s.decode(data); err != nil {
@@ -169,6 +172,7 @@ func (b batch) Apply(index uint64, logTime time.Duration, data []byte) ([]byte, 
 	return result.encode(), err
 }
 
+// run executes one command in the open transaction. A command with a Clock only sets the database's clock.
 func (b batch) run(s appliedCommand) (Result, error) {
 	if b.current = s; s.Clock != 0 {
 		return Result{}, b.writer.execInternal("REPLACE INTO replica_clock VALUES(1, ?)",

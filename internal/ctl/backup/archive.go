@@ -26,7 +26,7 @@ import (
 func (l *loader) hasTarget() bool { return !l.until.IsZero() || l.revision != 0 }
 
 // selection is the part of an archive to restore: a span, one of its bases, and the last slot to apply. If base is nil,
-// the span's log continues another source.
+// the span's log continues the state of a source outside the archive.
 type selection struct {
 	span archive.Span
 	base *archive.File
@@ -75,6 +75,7 @@ func (l *loader) openSelection(ctx context.Context, a *openPlace, s selection) (
 		if err := l.checkSegments(ctx, a, batch, true, meter.Add); err != nil {
 			return nil, err
 		}
+		// intact has the revision at the end of a checked segment. No segment after the wanted revision is needed.
 		if end := batch[len(batch)-1]; l.revision != 0 && uint64(a.intact[end]) > l.revision {
 			s.last = end.Last
 			break

@@ -43,7 +43,7 @@ type ArchiveSummary struct {
 // showArchive lists an archive's periods. It reads only the start and the end of each base, and the last segment of
 // each period.
 func (l *loader) showArchive(ctx context.Context, a *openPlace) error {
-	a.damagedCount = maxDamageReported // the summary lists all damage anyway
+	a.damagedCount = maxDamageReported // name no damaged files on the way: the summary lists them all
 	summary := ArchiveSummary{Periods: []ArchivePeriod{}, Damage: []string{}}
 	for _, cluster := range a.catalog.Clusters() {
 		survey, err := l.checkBoundaries(ctx, a, a.catalog.Of(cluster))
@@ -87,7 +87,8 @@ func (summary ArchiveSummary) rows(row func(...any)) {
 }
 
 // checkBoundaries checks the start and the end of each base, and the last segment of each span. It returns the survey
-// of the files, in which each span ends with a file that is known to be intact.
+// of the files, in which each span ends with a file that is known to be intact. A damaged file changes the spans, so
+// the check is repeated until it finds no more damage.
 func (l *loader) checkBoundaries(ctx context.Context, a *openPlace, files archive.Catalog) (archive.Survey, error) {
 	for _, f := range files {
 		if _, known := a.intact[f]; f.IsBase && f.Damage == "" && !known {
@@ -133,7 +134,7 @@ func (a *openPlace) periodsOf(cluster paxos.ClusterID, survey archive.Survey) (p
 func (l *loader) verifyArchive(ctx context.Context, a *openPlace) error {
 	// Forget the damage that was only guessed from the listing, because every file is read now.
 	a.catalog.IgnoreSuspicions()
-	a.damagedCount = maxDamageReported // showArchive lists all damage anyway
+	a.damagedCount = maxDamageReported // name no damaged files on the way: showArchive lists them all
 	// Skip marks: they have no entries, and only record that the log was idle.
 	segments := a.catalog.Where(func(f *archive.File) bool { return !f.IsBase && !f.IsMark() })
 	if err := l.checkSegments(ctx, a, segments, false, l.NewMeter("of the log checked").Add); err != nil {

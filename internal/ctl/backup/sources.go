@@ -89,8 +89,10 @@ func (l *loader) isOneBackup(args []string) bool {
 	return len(args) == 1 && !isDirectory(args[0]) && l.fromCluster == "" && len(l.places) == 0
 }
 
-// openSources opens directories, files, buckets and standard input. If the first argument is a learner's snapshot or
-// SLOT.root file inside one of the directories, only that file may serve as the base.
+// openSources opens directories, files, buckets and standard input, in three passes: first the places, then the
+// directories, and then the single files that were not already opened with a directory. With a target, the first place
+// is the only source. If the first argument is a learner's snapshot or SLOT.root file inside one of the directories,
+// only that file may serve as the base.
 func (l *loader) openSources(ctx context.Context, args []string) (all []*salvage.Source, o salvage.Options, err error) {
 	l.needsValue = nil // applying the log may need any value
 	if o.Cluster, err = l.wantedCluster(); err != nil {
@@ -119,6 +121,7 @@ func (l *loader) openSources(ctx context.Context, args []string) (all []*salvage
 			return nil, o, err
 		}
 	}
+	// known is the name under which the file was already opened with its directory, or "".
 	for i, name := range args {
 		if known := l.salvage.NameOf(name); known != "" && i == 0 && filepath.Ext(name) != ".backup" {
 			o.Only = known
@@ -143,6 +146,8 @@ func hasContent(s *salvage.Source) bool {
 	return s.Base > 0 || len(s.Votes) > 0 || s.Damage != "" || s.Unused != ""
 }
 
+// openDirectory returns the sources in a node's or a machine's data directory. A directory without any yields one empty
+// source.
 func (l *loader) openDirectory(ctx context.Context, dir string) ([]*salvage.Source, error) {
 	if db := filepath.Join(dir, "member", "snap", "db"); isDirectory(filepath.Dir(db)) {
 		return nil, exit.Errorf(exit.Usage, "stop that member, and name "+human.Quote(db),
@@ -159,7 +164,7 @@ func (l *loader) openDirectory(ctx context.Context, dir string) ([]*salvage.Sour
 }
 
 // openBackup opens one backup as a source. A regular file is read later, and only if the plan needs it. A stream must
-// be read at once.
+// be read at once. A damaged backup causes only a warning, and yields a source that names the damage.
 func (l *loader) openBackup(ctx context.Context, name string) (*salvage.Source, error) {
 	if info, err := os.Stat(name); name != "-" && err == nil && info.Mode().IsRegular() {
 		if s, err := l.salvage.Backup(name); err == nil && s.Base > 0 {
@@ -176,6 +181,7 @@ func (l *loader) openBackup(ctx context.Context, name string) (*salvage.Source, 
 	return s, err
 }
 
+// loadAsSource reads a whole backup of the key-value store now, and returns it as a source.
 func (l *loader) loadAsSource(ctx context.Context, name string) (*salvage.Source, error) {
 	b, err := l.loadNamed(ctx, name)
 	if err != nil {

@@ -52,7 +52,8 @@ func (e endpoints) checkForm() error {
 }
 
 // checkPrefixes rejects an address with a path under which no node answers. With http://127.0.0.1:6001/kv, for example,
-// the key "color" would become "kv/color".
+// the key "color" would become "kv/color". If all addresses have a path and none answers at all, it returns the last
+// one's error.
 func (e endpoints) checkPrefixes(ctx context.Context, c *client.Client) error {
 	var silent error
 	answered := false

@@ -65,6 +65,7 @@ func (env *Env) Begin(cmd *cobra.Command) error {
 	if err := cmp.Or(refuseMisreadFlags(cmd, env.Line), checkTimeout(cmd)); err != nil {
 		return err
 	}
+	// The function Exclusive has stored the groups of flags that exclude each other in this annotation.
 	for group := range strings.SplitSeq(cmd.Annotations["exclusive"], ";") {
 		var set []string
 		for name := range strings.SplitSeq(group, ",") {
@@ -125,7 +126,7 @@ func (env *Env) WithTimeout(ctx context.Context) (context.Context, context.Cance
 	return context.WithTimeout(ctx, env.Timeout)
 }
 
-// WithinTimeout calls ask with a context that ends after --timeout. A long command uses it for each request.
+// WithinTimeout calls request with a context that ends after --timeout. A long command uses it for each request.
 func WithinTimeout[T any](ctx context.Context, env *Env, request func(context.Context) (T, error)) (T, error) {
 	ctx, cancel := env.WithTimeout(ctx)
 	defer cancel()

@@ -35,6 +35,8 @@ func JoinOrder(c *paxos.Configuration) []paxos.StoreOf {
 
 // isInterrupted reports whether an earlier recovery with the same members stopped after it had sent a learner the
 // state, and can be completed. Starting over with another cluster would need a third copy of the data on that learner.
+// A recovery can be completed only if its cluster has not begun to work: no node has left it, caught up in it or
+// promised a ballot in it, and it has never had a leader.
 func (p *Recovery) isInterrupted() bool {
 	c, source := p.Configuration, p.Nodes[p.Source].Health
 	if !c.BeginsRecoveredAt(p.Applied) || !slices.Equal(diagnose.Sorted(c.Acceptors()), diagnose.Sorted(p.Acceptors)) ||

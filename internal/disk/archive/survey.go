@@ -55,6 +55,8 @@ func (c Catalog) Survey(now time.Time) Survey {
 	return s
 }
 
+// spansOf returns the spans that the intact files form. A base begins a new span unless the log of the previous span
+// reaches it.
 func (h *History) spansOf(files Catalog) (spans []Span) {
 	bases, segments := files.intact()
 	for _, base := range bases {
@@ -161,9 +163,9 @@ func (h *History) forksFrom(earlier Span) bool {
 		(first.isFork() || first.Last < earlier.Last)
 }
 
-// Unneeded returns the files that are not needed to restore any moment from cutoff on, and the anchors: the bases that
-// replace them. unneeded lists bases first, so that an interrupted removal leaves no gap. Each timeline keeps a base of
-// its own, because timelines may be encrypted to different keys.
+// Unneeded returns the files that are not needed to restore any moment from cutoff on, and the anchors that replace
+// them. An anchor is the last intact base that is not after cutoff. unneeded lists bases first, so that an interrupted
+// removal leaves no gap. Each timeline keeps a base of its own, because timelines may be encrypted to different keys.
 func (s Survey) Unneeded(cutoff time.Time) (unneeded, anchors Catalog) {
 	var newest *File
 	for _, h := range s.Histories {

@@ -81,13 +81,14 @@ func (p *plan) keep(pack *pack, index uint32, c *kv.Change) {
 
 var errAccounting = errors.New("the record of which values are kept is wrong, which is a bug; no pack was removed")
 
-// planFromTrail derives a plan from the newest root's plan. trail must continue that
-// root's trail. It visits only the changes that were added or dropped since that root.
+// planFromTrail derives a plan from the newest root's plan. trail must continue that root's trail. It visits only the
+// changes that have entered or left the trail since that root.
 func (s *Shelf) planFromTrail(trail *kv.Trail) (*plan, error) {
 	p := &plan{usage: map[*pack]*packUsage{}, sum: s.savedPlan.sum}
 	for pack, usage := range s.savedPlan.usage {
 		p.usage[pack] = &packUsage{slices.Clone(usage.kept), usage.keptBytes}
 	}
+	// markDead removes a change from the plan. It reports false if the plan did not keep the change.
 	markDead := func(c *kv.Change) bool {
 		pack, index := s.packOf(c)
 		usage := p.usage[pack]
@@ -101,6 +102,8 @@ func (s *Shelf) planFromTrail(trail *kv.Trail) (*plan, error) {
 		}
 		return true
 	}
+	// When a change leaves the trail, its checksum no longer covers its position in the trail. The state no longer
+	// needs the change that it replaced, nor the change itself if that is a deletion (version 0).
 	for c, replaced := range trail.Dropped(s.trail) {
 		p.sum += changeChecksum(c, false) - changeChecksum(c, true)
 		if replaced != nil && !markDead(replaced) || c.Head().Version == 0 && !markDead(c) {
@@ -115,7 +118,8 @@ func (s *Shelf) planFromTrail(trail *kv.Trail) (*plan, error) {
 }
 
 // makePlan uses planFromTrail if it can, and planFromWalk otherwise. For an audit it uses both, and compares the two
-// plans. Without audits, one bug in planFromTrail could delete a value on all learners.
+// plans. Without audits, one bug in planFromTrail could delete a value on all learners. walked reports whether the
+// whole state was visited.
 func (s *Shelf) makePlan(view *kv.View, audit bool) (_ *plan, walked bool, _ error) {
 	if s.trail == nil || !view.Trail().Continues(s.trail) {
 		return s.planFromWalk(view), true, nil

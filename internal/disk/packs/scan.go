@@ -9,7 +9,8 @@ import (
 )
 
 // The Shelf, which manages a learner's packs, scans them in the background, one at a time. A scan reads a pack, and
-// verifies its hashes. A twin is needless if the cluster has enough learners to repair values from each other.
+// verifies its hashes. A twin is a second copy of a pack on the same disk. It is needless if the cluster has enough
+// learners to repair values from each other.
 
 // scanPeriod is the time in which all packs are verified once. Without scans, damage to a value that nobody reads might
 // be found only when the other copies are damaged too.
@@ -84,7 +85,7 @@ func (s *Shelf) nextToScan() *pack {
 	if s.lastScanned == "" {
 		i = int(s.opts.ID % uint64(len(packs)))
 	} else if i < 0 {
-		// The round is over. Ask the next save for an audit, if that may let it remove old packs.
+		// The round is over. Ask the next save for an audit (see makePlan), if that may let it remove old packs.
 		i, s.scanRoundDone = 0, !s.audited || len(s.retired) > 0
 	}
 	s.lastScanned = packs[i].stem

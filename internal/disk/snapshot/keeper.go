@@ -71,13 +71,15 @@ type Found struct {
 // that is Run's goroutine.
 //
 // At a start, the newest snapshot is verified while it is decoded. An older one is verified too, unless it exceeds 128
-// MiB; it is then kept, but does not count for truncation.
+// MiB; it is then kept, but does not count for truncation: the acceptors are not told that they may drop its slots.
 //
-// It keeps the newest two regular snapshots, and perhaps a newer interim one, which does not count for truncation.
+// The keeper keeps the newest two regular snapshots, and perhaps a newer interim one, which was saved only because time
+// had passed. An interim snapshot does not count for truncation.
 type Keeper struct {
-	opts         Options
-	kept         []keptFile   // newest first
-	unusable     []paxos.Slot // roots that are damaged, or name damaged files
+	opts     Options
+	kept     []keptFile   // newest first
+	unusable []paxos.Slot // roots that are damaged, or name damaged files
+	// incoming is the snapshot that is being fetched from another learner, or nil.
 	incoming     *incomingSnapshot
 	offer        fileID       // a snapshot written only for another learner to fetch, or zero
 	betweenSteps func() error // called between the steps of a long task; see Run
@@ -276,7 +278,7 @@ func (k *Keeper) setAside(name string, names []string) error {
 }
 
 // install durably renames a complete, synced and verified file to its final name, and records it as the newest
-// snapshot.
+// snapshot. It calls renamed, a hook for failpoints, between the rename and the sync of the directory.
 func (k *Keeper) install(from string, w keptFile, cluster paxos.ClusterID, renamed func()) error {
 	if k.opts.Cluster.IsZero() {
 		if k.opts.Bind != nil {

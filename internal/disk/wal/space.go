@@ -123,7 +123,8 @@ func (j *Journal) hasFree(bytes int64) bool {
 	return err != nil || space == Space{} || space.Free >= bytes && !space.NoInodes
 }
 
-// prepareNext starts the preparation of the next segment, if the disk has room for it.
+// prepareNext starts the preparation of the next segment, if the disk has room for it. Otherwise it records in
+// stats.last that the current segment is the last one for now.
 func (j *Journal) prepareNext() {
 	if !j.hasRoomForSegment() {
 		j.stats.last.Store(true)

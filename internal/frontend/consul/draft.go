@@ -36,7 +36,8 @@ type draftKey struct {
 	before                 keyState
 	keyState
 	changed bool
-	// isReadDependency says that an operation depends on the value or the ModifyIndex that was read.
+	// isReadDependency says that an operation depends on the value or the ModifyIndex that was read. The draft's writes
+	// are then conditional on that ModifyIndex (see conditions).
 	isReadDependency bool
 }
 
@@ -217,6 +218,8 @@ func (d *draft) apply(k *draftKey, o *operation) (result entry, has bool) {
 	return result, true
 }
 
+// set applies a set, cas, lock or unlock to a key. If that would change nothing, the key is not written, and the result
+// then depends on what was read.
 func (d *draft) set(k *draftKey, o *operation) {
 	next := k.keyState
 	next.Value, next.Flags = entryValue(o.Value), o.Flags

@@ -75,6 +75,7 @@ func (s *Server) findSession(ctx context.Context, r *request) (*session, error) 
 	return onlySession(found.responses[0])
 }
 
+// renewSession renews the leases of the session that the request names.
 func (s *Server) renewSession(ctx context.Context, r *request) (answer, error) {
 	notFound := textAnswer(http.StatusNotFound, "Session id '"+r.name+"' not found")
 	found, err := s.findSession(ctx, r)
@@ -122,6 +123,8 @@ func (s *Server) listSessions(ctx context.Context, r *request) (answer, error) {
 	return s.readSessions(ctx, r, kv.Public.Span(kv.Prefix(sessionPrefix)), r.name)
 }
 
+// readSessions answers with the sessions in a span of annotations. If node is not "", it lists only that node's
+// sessions.
 func (s *Server) readSessions(ctx context.Context, r *request, span kv.Span, node string) (answer, error) {
 	found, err := s.read(ctx, r, rangeOp(span))
 	if err != nil {

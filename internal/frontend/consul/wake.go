@@ -28,7 +28,8 @@ type catalogRead struct {
 	readOptions
 	server *Server
 	route  *catalogRoute
-	spans  []kv.Span
+	// spans are the keys that the route reads.
+	spans []kv.Span
 }
 
 // ranges returns a copy of template for each span.
@@ -39,6 +40,7 @@ func (c *catalogRead) ranges(template kv.Range) (list []kv.Op) {
 	return list
 }
 
+// readOnce reads the spans with the options of template, without waiting for a change. It fails if the node is cut off.
 func (c *catalogRead) readOnce(ctx context.Context, set *flat.WatchSet, template kv.Range) (found readResult, _ error) {
 	err := set.UnlessCutOff(ctx, func(ctx context.Context) (err error) {
 		found, err = c.server.readBlocking(ctx, c.request, c.fresh, c.ranges(template))
@@ -47,7 +49,9 @@ func (c *catalogRead) readOnce(ctx context.Context, set *flat.WatchSet, template
 	return found, err
 }
 
-// read is like Server.read, for the catalog, where only some changes of the keys end the wait.
+// read returns the keys of the route. If the request has an index, read first waits until the route's answer has
+// changed after that index, the wait is over, or the node stops. Unlike in Server.read, not every change of the keys
+// ends the wait.
 func (c *catalogRead) read(ctx context.Context) (readResult, error) {
 	if c.minIndex == 0 {
 		return c.server.readNonblocking(ctx, c.request, c.fresh, c.ranges(kv.Range{}))
@@ -59,12 +63,16 @@ func (c *catalogRead) read(ctx context.Context) (readResult, error) {
 		return readResult{}, err
 	}
 	validUpTo := min(c.minIndex, found.revision) // the caller's last answer is valid up to this revision
+	// knownDigest is the hash of the route's watchedValue as the caller knows it. It stays nil if the route has no
+	// watchedValue, or if that revision is compacted. Then every event that concerns the route counts as a change.
 	var knownDigest []byte
 	for {
 		found.responses = nil
 		changed, err := c.await(ctx, set, validUpTo+1, found.revision)
+		// A node that is cut off gets no events. If a key is newer than the caller's answer, and the caller accepts
+		// stale data, answer with what this node can still read.
 		if store.IsCutOff(err) && found.newest > validUpTo && c.fresh != flat.Linearizable {
-			return c.server.readNonblocking(ctx, c.request, c.fresh, c.ranges(kv.Range{})) // it may have changed
+			return c.server.readNonblocking(ctx, c.request, c.fresh, c.ranges(kv.Range{}))
 		} else if err != nil {
 			return readResult{}, err
 		}
@@ -92,7 +100,8 @@ func (c *catalogRead) read(ctx context.Context) (readResult, error) {
 }
 
 // await waits for an event that concerns the route, at revision from or later. It reports false if the wait is over, or
-// the node stops. However short the wait, it examines all events up to the revision that the parameter through names.
+// the node stops. However short the wait, it examines all events up to the revision through, unless that takes longer
+// than historySearchTimeout.
 func (c *catalogRead) await(ctx context.Context, set *flat.WatchSet, from, through kv.Revision) (bool, error) {
 	waitCtx, cancel := context.WithTimeout(ctx, max(time.Until(c.deadline), 0)+historySearchTimeout)
 	defer cancel()
@@ -105,7 +114,7 @@ func (c *catalogRead) await(ctx context.Context, set *flat.WatchSet, from, throu
 		return true, nil
 	case errors.Is(err, flat.ErrNoMatch) || c.server.serveCtx.Err() != nil:
 		return false, nil
-	case waitCtx.Err() != nil: // report a change, so that the caller's next read skips this history
+	case waitCtx.Err() != nil: // timed out: report a change, so that the caller's next read skips this history
 		return from <= through, ctx.Err()
 	}
 	return false, err

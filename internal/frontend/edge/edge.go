@@ -87,8 +87,8 @@ const (
 	BudgetWaitTimeout = time.Minute
 	// firstBytesTimeout is how long a connection may take for its first bytes, and a request for its header.
 	firstBytesTimeout = 5 * time.Second
-	// surplusLifetime is how long a connection that exceeds the memory budget stays open. Other connections wait for
-	// its place.
+	// surplusLifetime is how long a connection that exceeds the memory budget stays open. It is short, because other
+	// connections wait to be accepted meanwhile.
 	surplusLifetime = 2 * time.Second
 	// writeTimeout is how long a caller may take to read a part of an answer.
 	writeTimeout = 30 * time.Second

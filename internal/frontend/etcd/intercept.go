@@ -32,7 +32,7 @@ func (s *Server) admit(ctx context.Context) (needsLeader bool, _ error) {
 	if !utf8.ValidString(metadataValue(ctx, rpctypes.MetadataClientAPIVersionKey)) {
 		return false, rpctypes.ErrGRPCInvalidClientAPIVersion
 	}
-	// Answers are not compressed, because a call counts their bytes until they are sent.
+	// Answers are not compressed, because a call reserves memory for their exact size until they are sent.
 	_ = grpc.SetSendCompressor(ctx, encoding.Identity) // it fails only after the header is sent
 	needsLeader = metadataValue(ctx, rpctypes.MetadataRequireLeaderKey) == rpctypes.MetadataHasLeader
 	if needsLeader && s.Status().Leader == "" {
@@ -41,7 +41,7 @@ func (s *Server) admit(ctx context.Context) (needsLeader bool, _ error) {
 	return needsLeader, nil
 }
 
-// beginCall counts a call, and returns the time for finish.
+// beginCall counts a call, and returns its start time for finishCall.
 func (s *Server) beginCall(method string) time.Time {
 	s.methods[method].Start()
 	return time.Now()

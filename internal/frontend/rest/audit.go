@@ -29,6 +29,7 @@ func (s *Server) audit(class routes.Class) gin.HandlerFunc {
 		httpio.BeforeAnswer(c, func() {
 			isRead := c.Request.Method == http.MethodGet || c.Request.Method == http.MethodHead || route == "/query"
 			isUpgrade := c.Writer.Status() == http.StatusSwitchingProtocols
+			// Skip the opening of a stream of messages or commands, and an identified user's write, which is a command.
 			if !isRead && (isUpgrade || class == routes.User && storeio.IsIdentified(c)) {
 				return
 			}

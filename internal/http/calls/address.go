@@ -19,7 +19,8 @@ import (
 const (
 	NoStreamPause = time.Minute
 	firstPause    = 100 * time.Millisecond
-	openTimeout   = time.Second
+	// openTimeout limits an attempt to open a stream. A stream that ends within this time has ended early.
+	openTimeout = time.Second
 )
 
 // Address is the address of a node, with the stream to it while one is open. A stream is an upgraded HTTP connection

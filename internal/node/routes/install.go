@@ -96,8 +96,8 @@ func importError(err error) error {
 	return httpio.BadRequest(err, installHint)
 }
 
-// importBody reads the state in the body. A learner that has a state only compares digests, so a repeated request
-// needs no room on the disk.
+// importBody reads the state in the body. A learner that already has a state writes nothing, and only computes the
+// digest to compare. So a repeated request needs no room on the disk.
 func (s *Server) importBody(body io.Reader, hasState bool) (snapshot.Imported, error) {
 	disk, mode := s.role.LearnerDisk, snapshot.ToSave
 	switch {
@@ -141,6 +141,7 @@ func (s *Server) install(ctx context.Context, own paxos.Header, in snapshot.Impo
 	return installed, nil
 }
 
+// notBlank returns the error for a learner that cannot take the state.
 func notBlank(why string) error {
 	return httpbase.NewProblem("not-blank", http.StatusConflict, why, installHint)
 }

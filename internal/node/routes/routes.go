@@ -9,7 +9,7 @@ import (
 	"paxos/paxos"
 )
 
-// Groups has one route group for each class.
+// Groups has one route group for each Class, which says who may use the group's routes.
 type Groups struct {
 	Open, Login, User, Admin, Peer, Operator, RootOperator Group
 }

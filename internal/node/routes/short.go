@@ -27,6 +27,7 @@ import (
 // This file expands the short form into the full form, which manual.go then checks as usual, and shortens the answer.
 
 const (
+	// A short ballot is only a number. It gets this start, and this proposer unless the message names one.
 	shortProposer paxos.NodeID  = "you"
 	shortStart    paxos.StartID = 1
 	// shortSessions is the first session id used for short values. Lower ids are free for people to use.
@@ -96,6 +97,7 @@ func (s *Server) expand(c *gin.Context, m *postedMessage, body []byte) ([]byte, 
 	return json.Marshal(o)
 }
 
+// expandAccept turns the fields "slot" and "value" of an Accept into its one proposal.
 func (s *Server) expandAccept(c *gin.Context, o jsonObject) error {
 	text, hasValue := o["value"]
 	switch _, hasProposals := o["proposals"]; {
@@ -116,6 +118,7 @@ func (s *Server) expandAccept(c *gin.Context, o jsonObject) error {
 	return err
 }
 
+// expandLearn turns the fields "acceptor", "ballot", "slot" and "value" of a Learn into that acceptor's one vote.
 func (s *Server) expandLearn(c *gin.Context, o jsonObject) (err error) {
 	var voter paxos.NodeID
 	var vote paxos.Vote

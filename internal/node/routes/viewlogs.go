@@ -25,6 +25,7 @@ const (
 
 // eventQuery holds the parameters of GET /view-logs.
 type eventQuery struct {
+	// since and limit select at most limit events with numbers above since.
 	since  uint64
 	limit  int
 	latest bool // return the newest events, not the oldest
@@ -82,7 +83,8 @@ func (v eventQuery) wants(e *paxos.Event) bool {
 	return (v.kinds == nil || v.kinds[e.Kind]) && (v.slot == 0 || e.Concerns(paxos.Slot(v.slot)))
 }
 
-// selectEvents returns the events that match v. skipped counts, by kind, the older events that exceed the limit.
+// selectEvents returns the events that match v. last is the value of ?since with which a caller continues, and lost
+// counts the events that the node no longer keeps. skipped counts, by kind, the older events that exceed the limit.
 func (s *Server) selectEvents(v eventQuery) (events []node.StampedEvent, last, lost uint64,
 	skipped map[paxos.EventKind]int) {
 	var counts [1 << 8]int

@@ -49,7 +49,7 @@ type Error struct {
 	Reason            paxos.Reason // set for NotApplied
 	Answering, Needed *int         // numbers of acceptors; set for NoQuorum and similar errors
 	Status            int          // the HTTP status, if another node has reported the error; otherwise 0
-	Extra             any          // for the application that made the error
+	Extra             any          // data that belongs to the code, such as the compacted revision
 }
 
 // Error implements error.

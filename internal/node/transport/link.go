@@ -35,7 +35,8 @@ const (
 	HeaderConfig = "Paxos-Config"
 )
 
-// headerPadding makes the request and the response fill a packet.
+// headerPadding is a header that makes the request and the response fill a packet. So the handshake fails on a network
+// that loses large packets.
 const headerPadding = "Paxos-Padding"
 
 var padding = strings.Repeat("0", jumboBytes)
@@ -194,6 +195,7 @@ func (l *link) upgrade(s *stream, address, endpoint string) error {
 	}
 	s.handle = l.hub.withStrangerCheck(cluster, l.handle)
 	if response.StatusCode != http.StatusSwitchingProtocols {
+		// If the refusal names the peer's versions, report a mismatch of releases instead of the status.
 		if response.Header.Get(HeaderReads) != "" {
 			if err := l.hub.checkAnswer(l.to, response.Header); err != nil {
 				return err

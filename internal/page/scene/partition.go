@@ -11,8 +11,8 @@ import (
 )
 
 // A scene is a scripted demonstration on a real cluster. In its script, p.narrate shows the viewer a sentence with the
-// events that prove it, and p.quiz asks a question. p.seen holds the protocol events since the last p.resetEvents.
-// Each text is given in English and in Portuguese.
+// events that prove it, and p.quiz asks a question, given the index of the right answer and the options. p.seen holds
+// the protocol events since the last p.resetEvents. Each text is given in English and in Portuguese.
 
 var partitionScene = &Scene{
 	Name:  "partition",

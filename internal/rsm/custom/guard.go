@@ -37,7 +37,8 @@ type GuardOptions struct {
 }
 
 // Guard makes all calls of a user's machine: it locks out readers, and turns panics into errors. A replica's learner
-// may restart with a new Machine, but keeps its Guard. The Machine that currently uses the guard is its owner.
+// may restart with a new Machine, but keeps its Guard. The Machine that currently uses the guard is its owner. A view
+// is a frozen state of the user's machine, from which a snapshot is written in the background.
 type Guard struct {
 	options GuardOptions
 	machine any          // for its optional methods
@@ -45,19 +46,21 @@ type Guard struct {
 	disk    DiskMachine
 	views   sync.WaitGroup // counts the unfinished views
 
-	// run excludes the readers that hold lock. If the machine allows reads during its writes, its readers hold
-	// restoring instead, which only Restore excludes. Unlike a sync.RWMutex, a semaphore lets a reader give up.
+	// Each call by the owner holds lock exclusively, and readers share it. If the machine allows reads during its
+	// writes, its readers share restoring instead, which only Restore holds exclusively. Unlike a sync.RWMutex, a
+	// semaphore lets a reader give up.
 	lock, restoring    *semaphore.Weighted
 	hasConcurrentReads bool
 
 	isLocked bool  // the owner holds lock
-	batch    Batch // if not nil, the owner keeps the lock between its calls
+	batch    Batch // the open batch of a DiskMachine, or nil; while it is open, the owner keeps the lock
 
 	owner         atomic.Pointer[Machine]
 	failed        atomic.Pointer[error] // after a failed call the state is unknown, so no other call is made
 	isInterrupted atomic.Bool
 
-	// See IsBusy. The two times count from created.
+	// busyUntil is the time until which IsBusy reports true, and graceUntil is the end of the grace periods of all
+	// finished calls. Both count from created.
 	created    time.Time
 	busyUntil  atomic.Int64
 	graceUntil time.Duration

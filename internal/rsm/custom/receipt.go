@@ -10,6 +10,9 @@ import (
 	"paxos/paxos"
 )
 
+// A DiskMachine applies commands in batches, and stores a Receipt with each batch. The index counts the commands that
+// the machine has applied. A bundle is the commands that travel in the log as one.
+
 // receiptFormat begins the data of a Receipt. The CRC32C has 4 bytes, big-endian, and the other numbers are varints.
 //
 //	| receiptFormat | the index before the batch | bundles | CRC32C |

@@ -15,7 +15,8 @@ import (
 // Freeze implements learner.Machine. The state can be written once, and needs paxos.Release. Unless the user's machine
 // can freeze itself, Freeze copies its whole snapshot into memory. If Freeze fails, writing the state fails.
 //
-// While a DiskMachine is Replaying, the state is that of a later slot. It may then only begin a new cluster.
+// While a DiskMachine is Replaying, it is ahead of its learner, so the frozen state is that of a later slot. Such a
+// state may only be used to begin a new cluster.
 func (m *Machine) Freeze() paxos.State {
 	s, g, slot := &State{State: m.State.Freeze(), ownState: m.state.ownState}, m.guard, m.Applied()-1
 	if m.Replaying() {
@@ -31,6 +32,8 @@ func (m *Machine) Freeze() paxos.State {
 	return s
 }
 
+// freeze returns a snapshot of the user's data: a view if the user's machine can freeze itself, and otherwise a copy in
+// memory.
 func (g *Guard) freeze(slot paxos.Slot) io.WriterTo {
 	if g.HasOwnDisk() {
 		frozen, err := g.disk.Freeze()

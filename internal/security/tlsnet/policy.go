@@ -67,6 +67,7 @@ func (p *Policy) Adopt(other Rule) {
 		p.agreed, p.agreedChanged = agreed, make(chan struct{})
 	}
 	before := *p.rule.Load()
+	// Merge this process's own flag at the other's generation, so that a lowered rule never goes below the flag.
 	next := before.merge(other).merge(Rule{p.flag, other.Generation})
 	if next == before {
 		return

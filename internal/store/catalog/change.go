@@ -103,7 +103,8 @@ func (r *Registry) commit(ctx context.Context, by store.Caller, old, updated *In
 }
 
 // replace submits the transaction of commit. It also ends the leases that depend on a check that fails or disappears
-// with this change (see Dependent).
+// with this change (see Dependent). If the transaction's conditions fail, it returns flat.ErrConflict, unless the cause
+// is that another instance has one of the check ids.
 func (r *Registry) replace(ctx context.Context, by store.Caller, old, updated *Instance,
 	conditions []kv.Compare) error {
 	t := transition(old, updated)

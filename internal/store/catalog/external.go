@@ -25,6 +25,7 @@ type ExternalRegistration struct {
 // RegisterExternal writes the node, then the service, then the checks of other instances. The node stays until
 // DeregisterNode. A caller who changes only a service needs only the rights to that service.
 func (r *Registry) RegisterExternal(ctx context.Context, caller store.Caller, e ExternalRegistration) error {
+	// others holds the checks that belong neither to the node nor to e.Service, by the ID of their instance.
 	by, others := Caller{Caller: caller, Node: e.Node}, maps.Clone(e.Checks)
 	delete(others, "")
 	var service Definition

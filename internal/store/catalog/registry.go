@@ -43,11 +43,14 @@ type Options struct {
 	}
 }
 
-// Registry is the catalog at one client service. Its methods may be called concurrently.
+// Registry is the catalog of services at one client service. Its methods may be called concurrently. An instance is one
+// registration of a service, and a node is a host on which instances run.
 type Registry struct {
 	Options
-	timing                        timing
-	mirror                        mirror
+	timing timing
+	// mirror is this client service's copy of the catalog.
+	mirror mirror
+	// These say why the copy or the checker does not work; see Problem.
 	mirrorProblem, checkerProblem atomic.Pointer[error]
 	lateRenewals                  sync.Map // maps a kv.LeaseID to the time.Time until which renewLate retries
 }
@@ -136,6 +139,7 @@ func (r *Registry) admit(by Caller, c *Check) error {
 	return r.admitProbe(by.Node, c)
 }
 
+// user returns the login with which the catalog itself reads and writes (see Options.User).
 func (r *Registry) user() store.Credentials {
 	if r.User == (store.Credentials{}) && r.IsClosed != nil && r.IsClosed() {
 		return store.Credentials{Certificate: kv.Root}
@@ -258,6 +262,8 @@ func (r *Registry) Report(ctx context.Context, by Caller, id string, status Stat
 	return err
 }
 
+// isOutage reports whether err says that the cluster could not be reached or did not answer, and not that it refused
+// the request.
 func isOutage(err error) bool {
 	return slices.Contains([]serve.Code{serve.NoQuorum, serve.NoAnswer, serve.NotApplied, serve.NotAppliedYet,
 		serve.Unknown}, flat.CodeOf(err))

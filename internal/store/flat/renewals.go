@@ -65,6 +65,7 @@ func (s *Store) renewAll(who kv.Identity) {
 			}
 			close(r.done)
 		}
+		// Pause if renewals overlap, to collect more of them, unless this command was already at least half full.
 		if len(ids) < kv.MaxRenewals/2 && (len(list) > 1 || s.renewals.hasQueued(who)) {
 			sleep.For(s.Writes.Life, renewalsEvery-time.Since(begun))
 		}

@@ -26,7 +26,7 @@ import (
 // open, because a watch or a wait cannot tell a quiet store from a learner that is frozen or cut off.
 const probeEvery = time.Second
 
-// A learner's conditions, from the best to the worst.
+// These are a learner's conditions, from the best to the worst. A silent learner does not answer at all.
 const (
 	working int32 = iota
 	lagging       // it answers, but has no quorum or is behind; it may still serve stale reads
@@ -74,7 +74,7 @@ func newPreemption() *preemption {
 }
 
 // ranking lists the learners in the order in which this node prefers them. It is rebuilt when the address book, the
-// configuration or this node's cluster changes.
+// configuration or this node's cluster changes. The last three fields record from which of these it was built.
 type ranking struct {
 	learners      []*learner
 	members       int      // how many of the first learners are members; the rest are still joining
@@ -104,6 +104,8 @@ func (c *Client) isCurrent(r *ranking) bool {
 		r.cluster == c.dialer.Lineage()
 }
 
+// ranking returns the current ranking, and rebuilds it if it is out of date. It then closes the streams to the learners
+// that are no longer listed, and demotes those that gossip newly reports as dead.
 func (c *Client) ranking() *ranking {
 	if r := c.ranked.Load(); c.isCurrent(r) {
 		return r

@@ -101,6 +101,8 @@ func (r *request) httpRequest(ctx context.Context, at attempt) (*http.Request, e
 	return out, nil
 }
 
+// readBody reads the body of a response. For a large body of known size it first reserves memory. Once the first part
+// of such a body has arrived, timer limits each read instead of the whole attempt.
 func (r *request) readBody(from *learner, in *http.Response, timer *time.Timer) ([]byte, error) {
 	size := in.ContentLength
 	if size <= budget.FreeBytes || size > r.maxBytes {
@@ -137,7 +139,7 @@ func (r *Response) Err() error {
 		Needed:    p.Needed,
 		Status:    r.Status,
 	}
-	if e.Code == serve.NotAppliedYet && r.Status == http.StatusServiceUnavailable { // see httpbase.Problem
+	if e.Code == serve.NotAppliedYet && r.Status == http.StatusServiceUnavailable { // httpbase.Problem writes Behind so
 		e.Code = serve.Behind
 	}
 	if n, err := strconv.ParseUint(r.Header.Get(api.HeaderCompacted), 10, 64); err == nil {

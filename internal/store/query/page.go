@@ -74,7 +74,8 @@ func (q *Query) IsPage() bool {
 		!slices.ContainsFunc(t.Then, func(op kv.Op) bool { return op.Range == nil || op.Range.Selects() })
 }
 
-// fillPage first tries to fill a page within a small limit. If the page needs more work, it queues for a processor.
+// fillPage answers a query for a page. If the query scans few keys, it first tries with a small limit of bytes. Only if
+// the page needs more work does it wait for its turn at a processor.
 func (f *answerBuilder) fillPage(ctx context.Context) error {
 	if fail := f.view.May(kv.MayRead, f.query.Span); fail != nil {
 		return store.FailureError(fail)

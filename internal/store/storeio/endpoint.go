@@ -1,5 +1,6 @@
-// Package storeio reads the keys, callers and options of the store's REST requests, and writes its answers. It builds
-// on httpio, has no endpoint, and asks no node.
+// Package storeio parses the keys, callers and options of the store's REST requests, and writes their answers. It
+// builds on httpio, which does the same for any node's requests. It defines no route, and sends no request to another
+// node.
 package storeio
 
 import (
@@ -16,14 +17,15 @@ import (
 	"paxos/internal/store/storehttp"
 )
 
-// Endpoint holds the state that all endpoints of the store share.
+// Endpoint holds what all REST handlers of the store share: the node's part of the store, and its cache of logins.
 type Endpoint struct {
 	*httpio.Endpoint
 	Node   *store.Node
 	Logins *logins.Cache // nil at nodes that serve no keys
 }
 
-// Reply is httpio.Reply for answers that may hold keys.
+// Reply answers with v in JSON. Use it instead of httpio.Reply for an answer that may hold keys: it shows a key that is
+// not UTF-8 only in base64, and escapes control characters (see api.ShownJSON).
 func Reply(c *gin.Context, status int, v any) error {
 	b, err := storehttp.CompactJSON(v)
 	if err == nil {
@@ -32,7 +34,10 @@ func Reply(c *gin.Context, status int, v any) error {
 	return err
 }
 
-// RefineError turns an error of the store into a problem (see httpio.RefineErrors).
+// RefineError turns a handler's error into the body of an error response, a problem in the sense of RFC 9457. If the
+// store has refused a cached login that may be out of date, the response invites a retry, which logs in again. If a
+// revision was compacted, a header names the first revision of the history. httpio.Fail calls RefineError once it is
+// installed with httpio.RefineErrors.
 func RefineError(c *gin.Context, err error) error {
 	if store.IsUnauthenticated(err) {
 		if ended := RetryableLoginError(c); ended != nil {

@@ -53,8 +53,8 @@ func (o *Offer) NoteRead(m paxos.SnapshotAsk, now int) {
 }
 
 // Expire reports whether the keeper should remove the offer. That is the case if nobody has asked for it for a while,
-// or if the slots after it lie below available, which a change of members can cause. A receiver would then fetch the
-// whole offer, only to need a newer one.
+// or if the slot after it lies below available, the first slot that a receiver could still get from the log. A change
+// of members can cause that. A receiver would then fetch the whole offer, only to need a newer one.
 func (o *Offer) Expire(available paxos.Slot, now int) bool {
 	if isStale := o.phase == OfferReady && o.slot+1 < available; o.phase < OfferReady || now < o.until && !isStale {
 		return false

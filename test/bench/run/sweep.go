@@ -44,6 +44,8 @@ func sweepPlans() (plans []rowSpec) {
 	return plans
 }
 
+// measureSweep fills a store, and then measures the servers' CPU time for each call, in microseconds, after a short
+// warm-up.
 func (b *bench) measureSweep(ctx context.Context, sys system.System, r *report.Result) error {
 	store, err := sweep.Open(ctx, r.Protocol, sys.(interface{ Machines() *members.Network }).Machines(), r.Keys)
 	defer store.Close()

@@ -49,6 +49,8 @@ func (s *snapshotState) changeConfiguration() {
 // awaitsHolders reports whether the configuration has begun and is not complete.
 func (s *snapshotState) awaitsHolders() bool { return s.since != 0 && s.previous != 0 }
 
+// steps visits each successor of s. A guaranteed step is one that the nodes take sooner or later. An optional step is a
+// fault, a delay or an operator's act, which progress must not need.
 func (m *snapshotModel) steps(s snapshotState, visit stepFunc[snapshotState]) {
 	next := func(kind stepKind, after snapshotState, format string, args ...any) {
 		visit(kind, m.normalise(after), format, args...)

@@ -20,7 +20,7 @@ import (
 	"paxos/paxos"
 )
 
-// ttlJSON is a time to live in one of two forms.
+// ttlJSON is a time to live, given either as a duration or in milliseconds.
 type ttlJSON struct {
 	TTL    duration      `json:"ttl"`
 	Millis *paxos.Number `json:"ttl_ms"`
@@ -162,6 +162,7 @@ func (s *Server) replyPlaced(c *gin.Context, status int, result store.PlaceResul
 		Revision: paxos.Number(result.Revision), Command: s.commandInfo(result.Command)})
 }
 
+// readAcquire parses the body and the options of a request to join the queue of the named lock or election.
 func (s *Server) readAcquire(c *gin.Context, q kv.Queue, name string) (request store.Acquire, err error) {
 	b, err := httpio.ReadBody(c, s.JSONBytes())
 	if err != nil {

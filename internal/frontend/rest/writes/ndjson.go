@@ -67,7 +67,7 @@ type pendingLine struct {
 type ndjsonRequest struct {
 	server        *Server
 	caller        store.Caller
-	forgetLogin   func()        // see forgetOnce
+	forgetLogin   func()        // drops the caller's cached login, once, if the store refuses that login
 	timeout       time.Duration // of each command
 	control       *http.ResponseController
 	in            jsonlines.Reader
@@ -75,7 +75,7 @@ type ndjsonRequest struct {
 	results       *store.Results
 	isImport      bool // the lines are exported keys, not commands
 	awaitsLastKey bool // an export has begun, and its last key has not arrived yet
-	addValueHint  bool // add valueHint to the first value that has an idempotency key
+	addValueHint  bool // the answer to the next line that appends a value under an idempotency key gets valueHint
 
 	pendingCost atomic.Int64  // the cost of the unanswered lines
 	answered    chan struct{} // signals that a line was answered
@@ -83,6 +83,8 @@ type ndjsonRequest struct {
 	writerCtx   context.Context // ends when the answers can no longer be written
 }
 
+// postLines answers a request whose body has one command, or one exported key, on each line. The handler's goroutine
+// reads and submits the lines, while a second goroutine writes the answers.
 func (s *Server) postLines(c *gin.Context, timeout time.Duration) error {
 	if err := refuseSingleCommandHeaders(c); err != nil {
 		return httpio.BadRequest(err, `with NDJSON, put each command's idempotency key into its field "key"`)
@@ -130,6 +132,7 @@ func (s *Server) postLines(c *gin.Context, timeout time.Duration) error {
 	return nil
 }
 
+// stopReading interrupts the reading of the body, by setting a deadline in the past.
 func (r *ndjsonRequest) stopReading() { _ = r.control.SetReadDeadline(time.Unix(1, 0)) }
 
 // read reads and submits lines until the body ends.
@@ -292,7 +295,7 @@ func (r *ndjsonRequest) write(w gin.ResponseWriter) bool {
 			select {
 			case <-pending.done:
 			case <-timer.C:
-				// The loop is stuck, and may still write to the command.
+				// The node's loop is stuck, and may still write to the command. So answer from a placeholder.
 				pending.pendingCommand = &pendingCommand{Pending: r.server.store.TimedOut(pending.Key),
 					line: pending.line, lineKey: pending.lineKey}
 			case <-r.writerCtx.Done():
