@@ -121,7 +121,8 @@ func (a *Acceptor) canVote() bool {
 	return a.identity.Standing == paxos.Member && !a.Barred()
 }
 
-// nackOutsideLog refuses the proposals for slots that are truncated, or far beyond the log. It returns the others.
+// nackOutsideLog refuses the proposals for slots that are truncated, or far beyond the log. It returns the others. It
+// copies the list only at the first refusal, and from then on appends the allowed proposals to that copy.
 func (a *Acceptor) nackOutsideLog(from paxos.NodeID, m paxos.Accept) []paxos.Proposal {
 	allowed, end := m.Proposals, max(a.log.highest, a.log.floor, m.Chosen)
 	for i, p := range m.Proposals {

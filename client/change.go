@@ -33,8 +33,9 @@ type command interface {
 	appendBody(b []byte) []byte
 	// setResult decodes the state machine's result. If the error is a *Problem, the command changed nothing.
 	setResult(result []byte, c Command) error
-	// mapProblem converts a stream's problem to the one that HTTP would have returned.
+	// mapProblem converts a stream's Problem (an error response) to the one that HTTP would have returned.
 	mapProblem(p *Problem) *Problem
+	// fillHTTP sets the method, path, headers and body with which req goes by HTTP.
 	fillHTTP(req *request)
 }
 
@@ -194,6 +195,9 @@ func (ch *change) appendBody(b []byte) []byte { return kv.AppendTxn(b, ch.txn) }
 
 func (ch *change) outcomePath() string { return ch.writeOptions.outcomePath() }
 
+// setResult implements command. It builds ch.answer from the responses to the operations that build has chosen. The
+// first response has the previous keys, if they were asked for, and the last has the written key. That key is shown
+// without its value after a put or a swap, which have two responses, and with it after an increment, which has one.
 func (ch *change) setResult(result []byte, c Command) error {
 	if ch.kind == kindPut || ch.kind == kindSwap {
 		if revision, k, ok := kv.WrittenKey(result, ch.key); ok {

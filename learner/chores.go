@@ -65,8 +65,10 @@ func newChore(body []byte, admitted paxos.Slot) paxos.Command {
 	return paxos.Command{Sequence: sequence, Admitted: admitted, Body: body}
 }
 
-// tickChores proposes the chores that are due at the estimated log time. A learner that needs a snapshot proposes none:
-// they were done long ago, and their slots would only make other learners replace the snapshot that it is fetching.
+// tickChores proposes the chores that are due at the estimated log time. Each learner sets its estimate back by
+// choreStagger for each learner before it in the configuration, so that usually only the first proposes a chore. A
+// learner that needs a snapshot proposes none: they were done long ago, and their slots would only make other learners
+// replace the snapshot that it is fetching.
 func (l *Learner) tickChores() {
 	l.chores.noteTime(l.machine.Time(), l.tick)
 	if l.cfg.Chores == nil || l.tick%max(1, l.cfg.ChoreTicks) != 0 || !l.hasJoined() || l.AwaitsRoom() ||

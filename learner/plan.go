@@ -29,8 +29,9 @@ var (
 	ErrTooSudden = errors.New("the change could not finish if its new acceptors failed")
 )
 
-// Plan returns the command that changes the members to w, based on the replies to the given survey.
-// It refuses a change that could leave the cluster stuck, because a change in the log cannot be cancelled.
+// Plan returns the command that changes the members to w. survey is the number of a survey, in which the learner has
+// asked the acceptors about their disks; Plan uses the replies to it and to later ones. It refuses a change that could
+// leave the cluster stuck, because a change in the log cannot be cancelled.
 func (l *Learner) Plan(w *Wanted, survey paxos.Number) (paxos.Configure, error) {
 	m, disks := l.cfg.appliedMembers(), l.Disks(survey)
 	c := m.Configuration

@@ -29,8 +29,8 @@ type service struct {
 	proposals *serve.Gatherer[*proposal] // of the client service
 	gossip    *gossip.Gossip
 
-	isResumed bool        // the learner began with commands from its disk
-	hasState  atomic.Bool // see checkState
+	isResumed bool        // the DiskMachine had applied commands when the learner started
+	hasState  atomic.Bool // the learner may serve stale reads; see checkState
 }
 
 // application implements assembly.Application and assembly.Opener.
@@ -61,7 +61,8 @@ func (a application) Start(n assembly.Node) (assembly.Service, error) {
 		isResumed: isLearner && machine.Index() > 0}, nil
 }
 
-// Run lets the replica's methods use this node until it begins to stop.
+// Run publishes this node in the Replica, so that the replica's methods can use it, and withdraws it when the node
+// begins to stop. A learner also sets hasState as soon as it can, in the background.
 func (s *service) Run(ctx context.Context, server *routes.Server) {
 	r := s.replica
 	s.server, s.proposals = server, serve.NewGatherer(s.Node, s.appendBundles, serve.RefuseSubmit)
@@ -71,7 +72,7 @@ func (s *service) Run(ctx context.Context, server *routes.Server) {
 		current.Store(s)
 		var priming sync.WaitGroup
 		defer priming.Wait()
-		if s.machine != nil { // so that the first stale read does not wait for a slow command
+		if s.machine != nil { // so that the first stale read need not wait for the loop
 			priming.Go(func() { _ = s.Loop.Await(ctx, func() bool { return s.noteState() == nil }) })
 		}
 		s.checkNotAhead(ctx)

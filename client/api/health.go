@@ -11,13 +11,15 @@ type Leader struct {
 	Node    paxos.NodeID `json:"node"`
 	Leading bool         `json:"leading"`
 	// Leader is the leader that this node knows of, or "". Address is the leader's REST address.
-	Leader    paxos.NodeID `json:"leader"`
-	Address   string       `json:"address"`
-	Ballot    paxos.Ballot `json:"ballot"`
-	Phase     string       `json:"phase"`
-	Chosen    paxos.Slot   `json:"chosen_watermark"`
-	Answering int          `json:"acceptors_answering"`
-	Needed    int          `json:"acceptors_needed"`
+	Leader  paxos.NodeID `json:"leader"`
+	Address string       `json:"address"`
+	Ballot  paxos.Ballot `json:"ballot"`
+	Phase   string       `json:"phase"`
+	// Chosen is the first slot that the proposer does not know to be chosen.
+	Chosen paxos.Slot `json:"chosen_watermark"`
+	// Answering counts the acceptors that answer and may vote, and Needed is the size of a quorum.
+	Answering int `json:"acceptors_answering"`
+	Needed    int `json:"acceptors_needed"`
 	// Acceptors lists all acceptors of the configuration.
 	Acceptors []Seen `json:"acceptors"`
 }
@@ -204,6 +206,6 @@ type Stranger struct {
 // name begins with Sec-. A node then accepts any name in the header Host.
 const HeaderProgram = "Sec-Paxos-Program"
 
-// DetailLoginEnded is the Detail of a problem that reports an expired login. Nothing was changed, and repeating the
-// request logs in again.
+// DetailLoginEnded is the Detail of a Problem, the body of an error response, that reports an expired login. Nothing
+// was changed, and repeating the request logs in again.
 const DetailLoginEnded = "the login has just expired"

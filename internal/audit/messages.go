@@ -64,6 +64,8 @@ func (j *Judge) checkMessage(p *process, e *paxos.Envelope) {
 	}
 }
 
+// checkAcceptorMessage checks an acceptor's message against what the acceptor has written to its disk. For a sender
+// that is not an acceptor, p.disk is nil, and checkVoter objects to any message that only a voter may send.
 func (j *Judge) checkAcceptorMessage(p *process, e *paxos.Envelope) {
 	a := p.disk
 	if a != nil && e.At > configurationSlot(a.identity.Configuration) {

@@ -94,7 +94,8 @@ func (o *Onlooker) addObjection(checker string, node paxos.NodeID, slot paxos.Sl
 }
 
 // Acceptor checks a member's current state. Its promise, floor and highest slot must not decrease while it has the same
-// disk (promise-regress, below-floor, highest).
+// disk (promise-regress, below-floor, highest). The highest slot counts as at least the one below the floor, because
+// truncation may have removed all votes.
 func (o *Onlooker) Acceptor(id paxos.NodeID, now AcceptorStatus) {
 	o.counts.States++
 	now.Highest = max(now.Highest, now.Floor-min(now.Floor, 1))

@@ -34,8 +34,8 @@ func withoutUser(body []byte) (identity Identity, command []byte) {
 }
 
 // ownerPrefix begins the result of a user's command. The user's name follows, and then the result itself. The name
-// keeps other users from reading the outcome. Only the result of a burn can begin with these bytes by accident, with a
-// chance of one in four billion. Then only Root can read that result.
+// keeps other users from reading the outcome. Only the result of a burn, which cancels a command, can begin with these
+// bytes by accident, with a chance of one in four billion. Then only Root can read that result.
 const ownerPrefix = "\x03as "
 
 func appendOwner(b []byte, user string) []byte {
@@ -71,7 +71,8 @@ func ownerOf(o paxos.Outcome) string {
 	return owner
 }
 
-// mayReadOutcome returns nil if the caller may read an outcome, and otherwise the failure.
+// mayReadOutcome returns nil if the caller may read an outcome, and otherwise the failure. Here and below, a caller
+// whose roles are nil may do everything.
 func (c caller) mayReadOutcome(o paxos.Outcome) *Failure {
 	if c.roles == nil || len(o.Result) == 0 || ownerOf(o) == c.name {
 		return nil
@@ -143,7 +144,8 @@ type cachedCaller struct {
 	authFailure *Failure
 }
 
-// authorize returns nil if the current command's user may execute o, and otherwise the failure.
+// authorize returns nil if the current command's user may execute o, and otherwise the failure. A command that only
+// puts keys is in o.plain, and any other command is in o.other.
 func (m *Machine) authorize(o *operation) *Failure {
 	switch {
 	case m.authFailure != nil:

@@ -12,6 +12,9 @@ import (
 // change is one put or deletion of one key. Once its command has taken effect, only the location of its value may be
 // modified, so the machine and all Views share it. It has 64 bytes, which is one cache line; text is a pointer because
 // a string would take more.
+//
+// The value is in one of three places: directly after the key in text, if location is nil; in a memoryValue; or in a
+// file on disk. create and mod are the revisions that created the key and that made this change.
 type change struct {
 	text      *byte // the key; while location is nil, the value follows it
 	location  atomic.Pointer[Location]
@@ -137,7 +140,7 @@ func (c *change) keyValue() KeyValue {
 // Len returns the bytes of the key and the value.
 func (c *change) Len() int { return int(c.keySize) + int(c.valueSize) }
 
-// changeOverhead is what a change counts in storedBytes, besides its key and value.
+// changeOverhead is the number of bytes that a change adds to storedBytes, besides its key and value.
 const changeOverhead = 64
 
 func (c *change) size() int { return c.Len() + changeOverhead }

@@ -34,7 +34,9 @@ func (m *Machine) Chores(now paxos.LogTime, keep History) [][]byte {
 	return m.log.AppendChores(bodies, now)
 }
 
-// compactable returns the revision to compact to, or 0 if there is no need.
+// compactable returns the revision to compact to, or 0 if there is no need. It ignores keep.Bytes while the changes of
+// an earlier compaction are still being removed (needsSweep). m.gaps.goBack counts revisions backwards, and leaves out
+// those that an import has skipped.
 func (m *Machine) compactable(keep History) (revision Revision) {
 	kept := m.keptRevisions()
 	// The extra eighth keeps each write from causing a compaction.

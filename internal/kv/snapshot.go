@@ -41,7 +41,7 @@ func (v *View) format() byte {
 const (
 	changeDeleted = 1 << iota
 	changeSameKey // the key is that of the previous change
-	changeSwept   // the change is compacted, but reads still need it
+	changeSwept   // the change is compacted and has left the queue of history, but reads still need it
 	changeHole    // the size and the hash of the value take its place; only WriteWithHoles writes this
 )
 

@@ -34,7 +34,7 @@ func (c EnableUsers) change(u *Users) *Failure {
 			Root)
 	}
 	u.enabled, u.tokenKey = true, c.TokenKey
-	for _, name := range u.Names() { // nodes cache logins; a new generation invalidates those of the old key
+	for _, name := range u.Names() { // nodes cache logins; a new generation ends those under the old token key
 		entry, _ := trees.MapOf(u.users).Get(name)
 		trees.MapOf(u.users).Set(name, &user{hash: entry.hash, generation: u.revision, roles: entry.roles})
 	}

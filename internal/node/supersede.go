@@ -34,13 +34,13 @@ func dropSuperseded(batch []Item) []Item {
 type pageRequest struct {
 	from    paxos.NodeID
 	prepare paxos.Prepare // zero for a CatchUp
-	digests bool          // of a CatchUp
+	digests bool          // the CatchUp asks for votes without their values
 }
 
 // pageRequestOf returns item's key if item requests a page. A local question has a unique sender and is never replaced.
 func pageRequestOf(item *Item) (_ pageRequest, ok bool) {
 	switch m := item.Envelope.Message.(type) {
-	case paxos.CatchUp: // a learner uses only the answer to its latest CatchUp of each sort
+	case paxos.CatchUp: // a learner uses only the answer to its latest CatchUp with values, or without
 		return pageRequest{from: item.Envelope.From, digests: m.Digests}, true
 	case paxos.Prepare: // a proposer may ask two disks of one acceptor for different pages
 		return pageRequest{from: item.Envelope.From, prepare: m}, true

@@ -113,7 +113,8 @@ func (w *World) checkWriteQuorum(p *process, slot paxos.Slot) {
 	}
 }
 
-// checkBallot checks that the leader may use ballot, and may announce the slots below chosen as chosen.
+// checkBallot checks that the leader may use ballot, and may announce the slots below chosen as chosen. The first
+// message of a new ballot resets the evidence, and needs the promises of a quorum.
 func (w *World) checkBallot(p *process, ballot paxos.Ballot, chosen paxos.Slot) {
 	evidence := &p.evidence
 	if ballot == evidence.preempted {

@@ -90,7 +90,7 @@ func (w *World) joinRecovered() {
 	w.backup.state = m.View().Recovered(firstSlot, paxos.NewSet(disks, w.config.Learners), []paxos.ClusterID{{2}})
 }
 
-// recovering reports whether the scenario recovers a cluster, and too few learners have its state yet.
+// recovering reports whether the scenario recovers a cluster, and too few learners have saved its state yet.
 func (w *World) recovering() bool {
 	m := w.scenario.Members
 	return m != nil && m.Recovered && !w.formed && w.countBackupHolders() < w.requiredHolders()
@@ -110,8 +110,9 @@ func (w *World) holdsBackup(p *process) bool {
 	return p.learner.Status().Snapshot >= w.backup.state.Applied()-1
 }
 
-// restore repeats the steps of paxosctl restore: first the learners, and when enough of them hold the state, the
-// acceptors. In a recovered cluster, the learners tell the acceptors.
+// restore takes the next steps of paxosctl restore, and is called repeatedly. It first sends the backup's state to the
+// learners. When enough of them hold it, it asks an acceptor to form the cluster. A recovered cluster needs no second
+// step, because its learners tell the acceptors.
 func (w *World) restore() {
 	install := paxos.InstallState{Cluster: w.backup.cluster, State: w.backup.state}
 	recovered := w.backup.state.Members().Configuration

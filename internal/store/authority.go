@@ -135,7 +135,10 @@ func (r *Reader) Users(ctx context.Context) (*kv.Users, error) {
 const catchUpLimit = 250 * time.Millisecond
 
 // Login implements Authority. A stale state is enough to accept a caller, because each command and read is checked
-// again. Before Login refuses a caller, or reports that no users are needed, it tries to read the newest users.
+// again. Before Login refuses a caller, or reports that no users are needed, it tries to read the newest users. If that
+// read shows that this learner lags, Login returns the read's error instead of a refusal that may be wrong. If the read
+// fails for another reason, or finds the same users, the first answer stands. The exception is a refusal because the
+// learner was behind, which is always checked again.
 func (r *Reader) Login(ctx context.Context, c Credentials, ttl time.Duration) (Login, error) {
 	users, err := r.Users(ctx)
 	if err != nil {

@@ -36,7 +36,9 @@ type window struct {
 	roundTrip time.Duration // the shortest round trip since a command was last alone in the window
 	size      float64
 
-	// These fields hold the current measurement, which leaves out the time in which nothing was in flight.
+	// These fields hold the current measurement, which leaves out the time in which nothing was in flight. busy is its
+	// length up to the time since. delivered counts the bytes of the commands that got a known outcome, and largest is
+	// the size of the largest command that has left.
 	since     time.Time
 	busy      time.Duration
 	delivered int64
@@ -56,7 +58,8 @@ type inflightCommand struct {
 	hold   budget.Hold
 	bytes  int64
 	begun  time.Time
-	alone  bool
+	// alone is true if the window was empty when the command entered. Its round trip then includes no queueing.
+	alone bool
 }
 
 // enter waits up to maxWait for room in the window. It returns nil if there was none.
@@ -80,7 +83,8 @@ func (w *window) enter(ctx context.Context, sub Submission, maxWait time.Duratio
 	return c
 }
 
-// Settle implements Receiver.
+// Settle implements Receiver. FatePending means that the sender does not wait for the outcome. Such a command is still
+// in flight, so it stays in the window until noWait finds that it is settled.
 func (c *inflightCommand) Settle(settled *paxos.Settled, err error) {
 	if settled.Fate == paxos.FatePending {
 		c.window.noWait.add(c, settled.Name.Sequence)

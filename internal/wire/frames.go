@@ -11,8 +11,8 @@ const defaultBufferBytes = 64 << 10
 // Frames reads frames from a connection.
 type Frames struct {
 	from io.Reader
-	// If kept is set, returned frames are never overwritten, because the buffer is not reused. A caller that keeps one
-	// frame then keeps the whole buffer alive.
+	// If keepsFrames is set, returned frames are never overwritten, because the buffer is not reused. A caller that
+	// keeps one frame then keeps the whole buffer alive.
 	keepsFrames bool
 	buf         []byte
 	start, end  int // buf[start:end] has been read, but not yet returned

@@ -49,7 +49,8 @@ too little happened, or it was interrupted; 2: wrong usage.
 
 `
 
-// perCluster is how many operations a cluster answers before it is checked and replaced, because traces are large.
+// perCluster is how many operations a cluster answers before it is checked and replaced, because the nodes' traces,
+// which record all that they wrote and sent, grow large.
 const perCluster = 60_000
 
 // perClusterWithMistakes is perCluster for a run with -mistakes, whose users are slower.
@@ -72,11 +73,12 @@ type command struct {
 	packs      bool
 	race       bool
 
-	stderr  io.Writer
-	began   time.Time
-	byTime  bool // the run ends after length, however many operations it has
+	stderr io.Writer
+	began  time.Time
+	byTime bool // the run ends after length, however many operations it has
+	// kinds lists the kinds of faults to inject, from -faults.
 	kinds   []string
-	skipped []string // kinds that cannot be done here
+	skipped []string // kinds of faults that this host does not support
 }
 
 // Main runs the command chaos, and returns the exit code.
@@ -169,8 +171,8 @@ func (c *command) check(rest int) error {
 	return nil
 }
 
-// prepare creates the directory. It skips, with a notice, the faults that this host does not support, unless they were
-// requested by name.
+// prepare picks the seed, and creates the directory of -out. It skips, with a notice, the faults that this host does
+// not support. If they were requested by name, it fails instead.
 func (c *command) prepare(requested bool) error {
 	if c.totalsFile != "" {
 		f, err := figures.Read(c.totalsFile)

@@ -26,7 +26,8 @@ const (
 	healAfter = time.Second // the minimum that nodes accept for --heal-after
 	// idsPerRole is low, so that ids are reused, with empty directories.
 	idsPerRole = 8
-	// maxDisks is the number of acceptor disks after which only learners change. One step adds fewer than eight.
+	// maxDisks is the number of acceptor disks after which only learners change, because the audit can track only
+	// audit.MaxAcceptors disks. One step adds fewer than eight.
 	maxDisks = audit.MaxAcceptors - 8
 	// stepLimit bounds each wait of the operator. Faults go on meanwhile, and a change needs a moment with a quorum.
 	stepLimit = 2 * time.Minute
@@ -41,8 +42,9 @@ const (
 	disksHealed        = "disks healed"
 )
 
-// operator changes the members of a running cluster, one step (see steps.go) after another, while the nemesis injects
-// faults. Between two steps the configuration is complete, and the acceptors and learners in service are its members.
+// operator changes the members of a running cluster, one step (see steps.go) after another, while the nemesis, another
+// goroutine, injects faults. Between two steps the configuration is complete, and the acceptors and learners in service
+// are its members.
 //
 // A configuration is identified by At, the slot of its last change. It is complete once the old members are no
 // longer needed.

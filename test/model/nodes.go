@@ -11,7 +11,10 @@ import (
 // node is one immutable state of one node in the search: the state of its role (the real proposer, acceptor or
 // learner), its disk, and everything that it has ever sent and written. The uint32 fields and lists, except starts, are
 // IDs in the tables of stateSpace. A step is one input to a node, encoded as in space.go.
+//
+// In this file, n is a stored node, and d is its copy from which a step builds the next state.
 type node struct {
+	// index says which node this is: the proposers come first, then the acceptors, then the learner.
 	index  uint8
 	roleID uint32
 	starts uint32
@@ -24,12 +27,15 @@ type node struct {
 	sentTo            [numNodes + 1][]uint32
 	sentKey, votesKey key
 	proposed          []uint32 // a proposer's proposals, as vote IDs
-	campaigns         uint8
-	submitted         uint8
-	failure           *failure
-	key               key
-	memo              memo
-	permutations      [6]atomic.Uint32
+	// campaigns counts a proposer's campaigns, and submitted has a bit for each command that it was given.
+	campaigns uint8
+	submitted uint8
+	failure   *failure
+	// key is the hash that identifies this state. memo caches the node that each step leads to, and permutations the
+	// node that each renaming of the acceptors leads to (symmetry.go).
+	key          key
+	memo         memo
+	permutations [6]atomic.Uint32
 }
 
 // failure is a violated invariant: the name of the checker, and a description.
@@ -160,7 +166,9 @@ func (w *stateSpace) crashBeforeSend(cache *roleCache, n, d *node, content uint3
 	return d
 }
 
-// restartedRole returns the role's state after a restart from a disk.
+// restartedRole returns the role's state after a restart from a disk, which is given as a role ID. Without the option
+// Lives, that is the disk's own state. With it, the number of starts is part of the state, so the disk's records are
+// replayed on a new role with that number.
 func (w *stateSpace) restartedRole(cache *roleCache, index uint8, starts, disk uint32) uint32 {
 	if !w.opts.Lives {
 		return disk

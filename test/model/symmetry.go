@@ -19,7 +19,8 @@ type state [numNodes]uint32
 var permutations = [6][3]uint8{{0, 1, 2}, {0, 2, 1}, {1, 0, 2}, {1, 2, 0}, {2, 0, 1}, {2, 1, 0}}
 
 // canonical returns the state that represents the family of s, the family's size, and the index of the permutation that
-// turns s into that state.
+// turns s into that state. The representative has its acceptors in sorted order, and among such states is the least by
+// compare. The more permutations lead to that same state, the smaller the family is.
 func (w *stateSpace) canonical(cache *roleCache, s state) (state, int, int) {
 	if w.opts.NoSymmetry {
 		return s, 1, 0
@@ -122,7 +123,7 @@ func permutedStep(step uint32, k int) uint32 {
 }
 
 // campaignStep returns a campaign in which acceptors a and b give the survey replies with the IDs first and second.
-// Each ID takes 13 bits. The bits above them hold a+b-1, which is the index in pairs.
+// Each ID takes 13 bits. The bits above them hold a+b-1, which is the index in quorumPairs.
 func campaignStep(a, first, b, second uint32) uint32 {
 	if a > b {
 		a, first, b, second = b, second, a, first

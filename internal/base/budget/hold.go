@@ -31,7 +31,8 @@ type Hold struct {
 	main, spare int64
 }
 
-// Try reserves n more bytes if that needs no wait, and reports whether it did.
+// Try reserves n more bytes if that needs no wait, and reports whether it did. If others wait, it joins the queue and
+// withdraws at once, because the queue's fair order may put it first. withdraw returns false if it was served.
 func (h *Hold) Try(n int64) bool {
 	a := h.Account
 	if a == nil || n <= 0 {

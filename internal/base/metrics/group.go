@@ -39,22 +39,23 @@ func (g *Group) Answered(name, help string) {
 	g.answeredDesc = prometheus.NewDesc(name, help, nil, g.set.labels)
 }
 
-// Counter is like Set.Counter.
+// Counter adds a number that only grows. Unlike in Set.Counter, read runs on the goroutine that the group's schedule
+// picks. The same holds for Gauge, Counters and Gauges.
 func (g *Group) Counter(name, help string, read func() float64) {
 	g.addUnlabelled(prometheus.CounterValue, name, help, read)
 }
 
-// Gauge is like Set.Gauge.
+// Gauge adds a number that goes up and down.
 func (g *Group) Gauge(name, help string, read func() float64) {
 	g.addUnlabelled(prometheus.GaugeValue, name, help, read)
 }
 
-// Counters is like Set.Counters.
+// Counters adds a counter for each value of a label.
 func (g *Group) Counters(name, help, label string, read func(emit Emit)) {
 	g.addLabelled(prometheus.CounterValue, name, help, label, read)
 }
 
-// Gauges is like Set.Gauges.
+// Gauges adds a gauge for each value of a label.
 func (g *Group) Gauges(name, help, label string, read func(emit Emit)) {
 	g.addLabelled(prometheus.GaugeValue, name, help, label, read)
 }

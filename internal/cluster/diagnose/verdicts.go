@@ -14,7 +14,9 @@ func negativeVerdict(format string, args ...any) verdict {
 	return verdict{false, "NO: " + fmt.Sprintf(format, args...)}
 }
 
-// judgeWrites decides whether writes are possible. If not, it names the first obstacle.
+// judgeWrites decides whether writes are possible. If not, it names the first obstacle. If e.partlyUnreachable is set,
+// a client service reaches a leader although some nodes do not answer paxosctl. A leader or learners that seem to be
+// missing are then no obstacle.
 func (e *Explanation) judgeWrites() verdict {
 	leader := e.leader()
 	switch {

@@ -19,7 +19,8 @@ const (
 
 var machineName = regexp.MustCompile(`^m[1-9]$`)
 
-// machineNode returns a node of the machine with this number. role is an index into roles.
+// machineNode returns a node of the machine with this number. role is an index into roles. All nodes of a machine share
+// one gossip address, that of its client service.
 func (o Options) machineNode(role, number int) Node {
 	position := number
 	if o.Machines == 0 {

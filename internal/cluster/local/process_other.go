@@ -32,7 +32,7 @@ func inspectProcess(pid int) (startTime string, status Status, err error) {
 }
 
 // processAttrs starts a node's process in its own session, so that a terminal's Ctrl-C or hang-up does not reach it.
-// Only Linux can kill an attached node when its parent ends.
+// Its argument, which asks that the node be killed when its parent ends, is ignored: only Linux can do that.
 func processAttrs(bool) *syscall.SysProcAttr { return &syscall.SysProcAttr{Setsid: true} }
 
 // clusterAt returns "": only on Linux can it find the local cluster that listens on an address.

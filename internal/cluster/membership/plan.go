@@ -156,7 +156,8 @@ func (c *Plan) nextStep(want *api.MemberChange, initial *paxos.Configuration) ap
 	return best
 }
 
-// isInvalid reports whether no cluster can have these members and quorum sizes.
+// isInvalid reports whether no cluster can have these members and quorum sizes. New disks have no store id yet, so the
+// check uses a placeholder for all store ids.
 func isInvalid(set paxos.Set) bool {
 	set.Disks = slices.Clone(set.Disks)
 	for i := range set.Disks {
@@ -249,8 +250,8 @@ func (c *Plan) Remove(want *api.MemberChange, id paxos.NodeID) error {
 	return nil
 }
 
-// Replace replaces old with next. If hasNext is false, it replaces the disk of old with that node's new disk. Both old
-// and next may name machines.
+// Replace replaces old with next. If hasNext is false, or next is old, it renews the acceptor old instead, unless the
+// disk that is a member still answers and no new disk waits. Both old and next may name machines.
 func (c *Plan) Replace(want *api.MemberChange, old, next paxos.NodeID, hasNext bool) error {
 	if !hasNext || old == next {
 		if ids := c.membersOn(old); ids != nil {

@@ -35,7 +35,8 @@ type certsCmd struct {
 	days    int
 	// ifMissing keeps a certificate that exists, instead of refusing the command.
 	ifMissing bool
-	// yearLimitedName is the name of one certificate that lasts at most certificateDays, whatever --days says.
+	// yearLimitedName is the name of one certificate that lasts at most certificateDays, whatever --days says. The
+	// command certs cluster sets it to the operator's certificate, which it issues together with those of the machines.
 	yearLimitedName string
 }
 
@@ -54,7 +55,8 @@ there. NAME.crt and NAME.key go to their owner. To revoke a certificate, replace
 		certsRenew(pr), certsShow(pr))
 }
 
-// addFlags adds the shared flags. days is the default of --days, or 0 to omit the flag.
+// addFlags adds the shared flags. days is the default of --days, or 0 to omit the flag. With maxDays, a certificate
+// lasts as long as the authority by default, and the help says so instead of showing the number.
 func (c *certsCmd) addFlags(cmd *cobra.Command, days int) {
 	cmd.Flags().StringVar(&c.dir, "dir", defaultCerts, "directory of the certificates")
 	_ = cmd.MarkFlagDirname("dir")

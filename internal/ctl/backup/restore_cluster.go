@@ -33,7 +33,7 @@ type RestoreResult struct {
 	Slot            paxos.Slot      `json:"slot"` // the last slot before the new log begins
 	Learners        []paxos.NodeID  `json:"learners,omitempty"`
 	Millis          paxos.Number    `json:"took_ms"`
-	Warning         string          `json:"warning,omitempty"` // about the revisions
+	Warning         string          `json:"warning,omitempty"` // why revisions may be too long or too low
 }
 
 // createCluster installs the state on the learners. Once enough learners have saved it, the acceptors form a cluster
@@ -140,8 +140,9 @@ func (r *restoreCmd) newPlan(nodes []diagnose.NodeStatus) (plans.Restore, error)
 	return plan, err
 }
 
-// installState installs the state on the plan's learners concurrently. A learner that fails to install the state
-// fetches it from another learner later.
+// installState installs the state on the plan's learners concurrently, and returns those that took it. It fails if
+// fewer than plan.Needed learners then hold the state. Otherwise a learner that failed to install the state fetches it
+// from another learner later.
 func (r *restoreCmd) installState(ctx context.Context, p *cli.Cluster, plan plans.Restore, b *loadedBackup,
 	state firstState) ([]paxos.NodeID, error) {
 	header := snapshot.Header{Cluster: plan.Cluster, Config: plan.Config.Stamp(), Slot: state.Applied() - 1}

@@ -63,7 +63,8 @@ and the gaps; with --until or --revision it shows that state. The exit codes are
 	return cmd
 }
 
-// countState reads a state that is also being written to counter, and keeps only the counts.
+// countState is the stateDecoder of show. It drains r, whose bytes also go to counter, and returns a state that has
+// only the counts of keys, leases and so on.
 func countState(r io.Reader, counter *stateCounter) (paxos.State, error) {
 	if _, err := io.Copy(io.Discard, r); err != nil {
 		return nil, err
@@ -85,10 +86,14 @@ type showResult struct {
 	Modified *time.Time `json:"modified,omitempty"`
 }
 
+// A stateDecoder reads the state of a backup from a reader. The counter receives a copy of all bytes that are read.
 type stateDecoder func(io.Reader, *stateCounter) (paxos.State, error)
 
-// readBackup implements both verify and show. It passes an archive to readArchive, and reads a separate backup with
-// decode. Of a directory or bucket (a place) that has no archive, it reads the newest backup.
+// readBackup implements both verify and show. What it does depends on args, where a place is a directory or a bucket.
+//
+// One place with an archive goes to readArchive, unless --until or --revision asks for an earlier state. Of a place
+// without an archive, it reads the newest backup with decode, and it does the same with a single backup file. In all
+// other cases it builds a state from the sources, as restore does, and prints the summary of that state.
 func (l *loader) readBackup(ctx context.Context, args []string, readArchive func(context.Context, *openPlace) error,
 	decode stateDecoder) (err error) {
 	defer l.close()

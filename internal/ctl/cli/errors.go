@@ -104,7 +104,8 @@ func translateHint(hint string) string {
 	return hintReplacer.Replace(hint)
 }
 
-// KindOf returns the kind of the problem with which a node has answered, or "".
+// KindOf returns the kind, such as "no-quorum", of a node's error response (client.Problem) in err, or "" if err has
+// none.
 func KindOf(err error) string {
 	if problem, ok := errors.AsType[*client.Problem](err); ok {
 		return problem.Kind()

@@ -71,7 +71,8 @@ func (pr *Printer) WarnIfNotCaughtUp(f client.Freshness) {
 	}
 }
 
-// WriteError adds a hint to the error of a write.
+// WriteError adds a hint to the error of a write: how to resolve an unknown outcome, or the key's current value if a
+// condition has failed.
 func (env *Env) WriteError(err error) error {
 	name := client.KeyOf(err)
 	if name != "" {

@@ -60,7 +60,8 @@ func examineSettled(ctx context.Context, p *cli.Cluster, list []diagnose.Target)
 	}
 }
 
-// checkUsable returns an error with a remedy if the cluster cannot serve requests.
+// checkUsable returns an error with a remedy if the cluster cannot serve requests. If st lists no client service at
+// all, their absence is not an error.
 func checkUsable(env *cli.Env, st diagnose.Status) error {
 	learnerReady := slices.ContainsFunc(st.Nodes, func(n diagnose.NodeStatus) bool {
 		return n.Role == paxos.LearnerRole && n.Health != nil && n.Health.Fit()
@@ -79,7 +80,7 @@ func checkUsable(env *cli.Env, st diagnose.Status) error {
 	service := st.Service(platform.Endpoints)
 	switch startAll := startHint(env, st.Silent("")); {
 	case service.Leader != "" && st.HasUnexplainedSilence(platform.State):
-		// Fine: a client service reaches nodes that we cannot.
+		// A client service reaches a leader, so the silent nodes may be hidden only from paxosctl.
 	case st.Leader == "" && !learnerReady:
 		return exit.Errorf(exit.Unavailable, quorum+cmp.Or(startAll, startLearner), "%s; %s", noLeader, noLearner)
 	case st.Leader == "":

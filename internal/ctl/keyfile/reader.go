@@ -71,9 +71,10 @@ func (r *Reader) Next() (Entry, error) {
 	return e, nil
 }
 
-// end returns io.EOF, or an error if the values were read as plain text but look like base64. A Writer marks such plain
-// text with textMark, but earlier releases did not. So a file that looks like a Writer's output gets only a warning,
-// unless much of it decodes to text: its values are probably tokens or hashes.
+// end returns io.EOF, or an error if the values were read as plain text but look like base64. There is no doubt if the
+// caller named the format, a CSV file has an encoding column, or the file has textMark, with which a Writer marks such
+// plain text. Earlier releases wrote no mark. So a file that looks like a Writer's output gets only a warning, because
+// its values are probably tokens or hashes. It still gets the error if much of it decodes to text.
 func (r *Reader) end() error {
 	ambiguity, likelyFormat := r.detector.ambiguity()
 	lines, isJSON := r.entries.(*jsonReader)

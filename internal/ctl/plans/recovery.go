@@ -190,7 +190,9 @@ func (p *Recovery) findCluster() error {
 }
 
 // checkRecoveryNeeded returns an error if the cluster needs no recovery: enough acceptors answer some node to elect a
-// leader, and a learner can follow that leader.
+// leader, and a learner can follow that leader. A disk counts if a learner hears it, if it answers paxosctl itself, or
+// if a proposer hears it and no change of members is under way. It does not count if any node takes it for a clone. A
+// configuration that has not begun (Since is 0) also needs a quorum of the previous one.
 func (p *Recovery) checkRecoveryNeeded(nodes []diagnose.NodeStatus, seenDisks []client.SeenDisk) error {
 	c := p.Configuration
 	if c == nil || p.learnersAreStuck() {
@@ -237,7 +239,8 @@ func (p *Recovery) learnersAreStuck() bool {
 	})
 }
 
-// chooseLearners picks the configured learners, and sets Doubt if they may lack an acknowledged write.
+// chooseLearners picks the configured learners, and sets Doubt if they may lack an acknowledged write. That is so if
+// one is left out by --without, or has not caught up since it restarted.
 func (p *Recovery) chooseLearners(nodes []diagnose.NodeStatus, without []paxos.NodeID) error {
 	listed := idsOfRole(nodes, paxos.LearnerRole)
 	if p.Configuration != nil {

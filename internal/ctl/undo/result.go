@@ -32,6 +32,8 @@ type result struct {
 	Equal        int `json:"equal"`
 	CreatedSince int `json:"created_since"`
 
+	// These count the keys by the outcome of their writes: written, changed by another writer since the comparison, or
+	// refused by the cluster.
 	Written   int `json:"keys"`
 	Conflicts int `json:"changed_meanwhile"`
 	Refused   int `json:"refused,omitempty"`
@@ -93,6 +95,8 @@ func (r *result) leaveOut(keys int, why string) {
 	}
 }
 
+// addOutcomes counts the outcomes of the plan's writes, the last of which made revision. Keys whose lease has ended
+// since the comparison are added to those that are left out.
 func (r *result) addOutcomes(p *plan, revision uint64) {
 	r.Written, r.Conflicts, r.Refused = p.count(written), p.count(changedSince), p.count(refused)
 	r.Revision = max(r.Revision, paxos.Number(revision))

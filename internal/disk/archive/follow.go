@@ -76,7 +76,7 @@ type Follower struct {
 	Anew bool
 	// Now is the clock of this host.
 	Now func() time.Time
-	// Stored is called for each new file, Failed when a problem begins, and Note for other events.
+	// Stored is called for each new file, Failed when something begins to go wrong, and Note for other events.
 	Stored func(*File)
 	Failed func(error)
 	Note   func(format string, args ...any)
@@ -97,13 +97,19 @@ type followRun struct {
 	clock      clock
 	compressor *zstd.Encoder
 	timeline   Timeline
-	writer     string
-	progress   progress
-	segments   chan *Segment
+	// writer is a random id of this run, which each of its segments carries.
+	writer string
+	// progress is what the run's goroutines share: how far the log is read and stored, and what is failing.
+	progress progress
+	// segments passes the finished segments from readLog to storeSegments.
+	segments chan *Segment
 }
 
 // Run follows a cluster until ctx ends, no learner answers, or the cluster's log contradicts the archive. Unless ctx
 // ends, it stores all that it has read before it returns, however long that takes. Call it again to continue.
+//
+// After ctx has ended, it returns nil only if the archive can restore the log up to its confirmed end. Otherwise the
+// error is ErrUnstored, or ErrUnconfirmed if only the confirmation is missing.
 func (f *Follower) Run(ctx context.Context, c Cluster) error {
 	s := &followRun{Follower: f, reader: Reader{Place: f.Place}, cluster: c,
 		clock: clock{hostNow: f.Now}, writer: randomID(),
@@ -175,6 +181,7 @@ func withGracePeriod(ctx context.Context, grace time.Duration) (context.Context,
 
 func randomID() string { return fmt.Sprintf("%08x", uint32(random.ID())) }
 
+// reportLoop tells the learners the state of the archive every reportEvery, and warns when the clocks begin to differ.
 func (s *followRun) reportLoop(ctx context.Context) {
 	for ; ctx.Err() == nil; sleep.For(ctx, reportEvery) {
 		report := s.progress.report(s.Address, s.clock.now())
@@ -186,6 +193,7 @@ func (s *followRun) reportLoop(ctx context.Context) {
 	}
 }
 
+// problem says what keeps the follower from storing the log, or returns "".
 func (s *followRun) problem() string { return cmp.Or(s.Waiting(), s.progress.problem()) }
 
 // readPage reads a page of the log, and records the learner's and the bucket's clocks.
@@ -212,7 +220,10 @@ func (s *followRun) readEnd(ctx context.Context) (timedPage, error) {
 	}
 }
 
-// readLog queues the log's entries in segments. After ctx has ended, it reads up to the end of the log.
+// readLog polls the log, and queues its entries in segments. The segmenter t cuts the pages into segments, and t.next()
+// is the first slot that it lacks. After ctx has ended, readLog reads up to the end of the log, for at most
+// lastReadTime. Before that, it retries failed reads for giveUpAfter. It then skips the gap if the slots are truncated,
+// and otherwise returns the error.
 func (s *followRun) readLog(ctx context.Context, t *segmenter) error {
 	readCtx, stop := withGracePeriod(ctx, lastReadTime)
 	defer stop()
@@ -267,6 +278,7 @@ func endError(t *segmenter, err error) error {
 	return fmt.Errorf("%w: %w", ErrUnconfirmed, errNoQuorum)
 }
 
+// queue passes the finished segments on to be stored. It blocks while queuedSegments are waiting.
 func (s *followRun) queue(t *segmenter) {
 	for _, segment := range t.takeClosed() {
 		s.segments <- segment

@@ -28,7 +28,7 @@ const (
 )
 
 // Prepare implements Place. It makes a missing directory, but not its parent, which may be a volume that is not
-// mounted.
+// mounted. It then removes abandoned partial files, and checks that the directory can be written.
 func (d directory) Prepare(ctx context.Context) error {
 	err := wal.OS().Mkdir(string(d))
 	if err == nil {
@@ -152,13 +152,13 @@ func (d directory) Open(ctx context.Context, name string) (*File, error) {
 // Peek implements Place.
 func (d directory) Peek(ctx context.Context, name string) (*File, error) { return d.Open(ctx, name) }
 
-// Answers implements Place.
+// Answers implements Place. It reports whether the directory can be found now.
 func (d directory) Answers(context.Context) bool {
 	_, err := os.Stat(string(d))
 	return err == nil
 }
 
-// Clock implements Place.
+// Clock implements Place. It returns zero, because a directory has no clock of its own.
 func (directory) Clock() ClockReading { return ClockReading{} }
 
 // Remove implements Place.

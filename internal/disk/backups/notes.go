@@ -11,7 +11,8 @@ import (
 // once, because a bucket with a retention lock allows no file to be replaced or removed.
 const (
 	// The unverifiedSuffix note is written before a file is committed, and removed after the file was read back. So a
-	// kill in between leaves no file that looks good. Release 6 emptied this note if it could not remove it.
+	// kill in between leaves no file that looks good. An empty note counts as absent, because release 6 emptied this
+	// note if it could not remove it.
 	unverifiedSuffix = ".unverified"
 	// A verifiedSuffix note overrides an unverifiedSuffix note that cannot be removed.
 	verifiedSuffix = ".verified"
@@ -23,7 +24,8 @@ const (
 
 var noteSuffixes = []string{unverifiedSuffix, verifiedSuffix, damagedSuffix, sumSuffix}
 
-// Files is like Place.List, but omits the notes, and sets the entries' flags from them.
+// Files lists the files in p, a directory or bucket, whose names begin with prefix. Unlike Place.List, it omits the
+// notes, and sets Entry.Unverified and Entry.Damaged from them.
 func Files(ctx context.Context, p Place, prefix string) ([]Entry, error) {
 	list, err := p.List(ctx, prefix)
 	notes := map[string]bool{}

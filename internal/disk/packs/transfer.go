@@ -17,9 +17,10 @@ import (
 )
 
 // This file sends the packs of a snapshot to another learner, and receives them. A root is the snapshot file that lists
-// the packs, and which of their values the state keeps. A pack has its values, and then their heads: the keys with the
-// values' sizes and hashes. A stem is a pack's file name without the suffix. A hole is a value that no learner has. The
-// Shelf manages all packs of a learner.
+// the packs, each with a note on which of its values the state keeps. A pack has its values, and then their heads: the
+// keys with the values' sizes and hashes. A stem is a pack's file name without the suffix, and a twin is its second
+// copy on the same disk. A hole is a value that no learner has. The Shelf manages all packs of a learner. If its
+// opts.Copies is set, it can fetch a damaged value from other learners.
 
 // partSyncBytes is how much of a received pack may be unsynced. A larger sync would delay an acceptor on the same disk.
 const partSyncBytes = 4 << 20
@@ -152,7 +153,8 @@ func stemsOf(files []snapshot.File) map[string]bool {
 	return stems
 }
 
-// Inventory implements snapshot.Transfer.
+// Inventory implements snapshot.Transfer. It counts the bytes of the files that are here already, the bytes still
+// needed for them and their twins, and the bytes of partly received packs that files does not list.
 func (t *transfer) Inventory(files []snapshot.File, c *paxos.Configuration) (inventory snapshot.Inventory, err error) {
 	l, err := t.shelf.newLoader()
 	if err != nil {
@@ -180,7 +182,8 @@ func (t *transfer) Inventory(files []snapshot.File, c *paxos.Configuration) (inv
 	return inventory, nil
 }
 
-// Expect implements snapshot.Transfer.
+// Expect implements snapshot.Transfer. It removes the partly received packs that files does not list, and forgets that
+// a pack was verified if the pack is no longer wanted, is gone, or has been found damaged since.
 func (t *transfer) Expect(files []snapshot.File) error {
 	l, err := t.shelf.newLoader()
 	if err != nil {
@@ -211,7 +214,10 @@ func (b bitset) covers(other bitset) bool {
 	return slices.EqualFunc(b, other, func(have, want byte) bool { return want&^have == 0 })
 }
 
-// Resume implements snapshot.Transfer.
+// Resume implements snapshot.Transfer. It returns the offset from which the pack must be received, or f.Size if the
+// pack is ready for Load. A partly received pack continues at its end, and a fully received one is verified and
+// repaired. If nothing was received, an intact pack of that name on this disk will do. Resume also notes whether the
+// twin is missing or damaged, so that Load replaces it.
 func (t *transfer) Resume(f snapshot.File, pause snapshot.Pause) (int64, error) {
 	stem := stemOf(f.Name)
 	_, kept, err := decodeNote(f)
@@ -265,7 +271,8 @@ func (t *transfer) rewriteEnd(name string, size int64) error {
 }
 
 // finishPart syncs, verifies and repairs a pack whose last byte has arrived. It removes the pack if it is still
-// damaged.
+// damaged. If the same pack arrives damaged twice in a row, the sender has no better copy, so the values that cannot be
+// repaired are accepted as holes.
 func (t *transfer) finishPart(f snapshot.File, pause snapshot.Pause) (hasHoles bool, _ error) {
 	name := stemOf(f.Name) + snapshot.PartSuffix
 	if err := t.withFile(name, packFile.Sync); err != nil {

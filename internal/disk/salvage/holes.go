@@ -14,7 +14,8 @@ import (
 // identified by its key, size and hash, so even a source from another cluster will do.
 type Holes struct {
 	missing map[valueID][]*kv.Change
-	spill   kv.Spill
+	// spill moves a value out of memory, and returns its new location, or nil if the value stays in memory.
+	spill kv.Spill
 }
 
 type valueID struct {
@@ -100,6 +101,7 @@ type zeroPack struct{}
 
 func (zeroPack) Load(_ *kv.Location, size int) string { return strings.Repeat("\x00", size) }
 
+// isLost reports whether a change's value is still missing, or was replaced with zeros.
 func isLost(c *kv.Change) bool {
 	return c.IsHole() || c.Location() != nil && c.Location().Pack == zeroPack{}
 }

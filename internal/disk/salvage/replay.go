@@ -17,11 +17,15 @@ const spillEvery = 64 << 20
 // replay applies log entries to a base, the saved state that is being salvaged.
 type replay struct {
 	Builder
-	machine   *kv.Machine
-	result    *Result
+	machine *kv.Machine
+	result  *Result
+	// unspilled counts the bytes of the commands applied since values were last moved out of memory.
 	unspilled int
 }
 
+// replay applies the entries that the plan's steps name to base, and returns the resulting state. It lets a source
+// check the state after each entry, until zeros were substituted for a lost value (Result.Guessed): from then on, the
+// state may differ from the original.
 func (p *Plan) replay(ctx context.Context, base *kv.View, sources []*Source, b Builder, r *Result) (*kv.View, error) {
 	replayer := replay{Builder: b, machine: kv.New(), result: r}
 	m := replayer.machine

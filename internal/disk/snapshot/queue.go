@@ -127,7 +127,8 @@ func (k *Keeper) SetBehind(isBehind bool) { k.behind.Store(isBehind) }
 // yieldAfter adapts k.yield to the type Pause.
 func (k *Keeper) yieldAfter(int64) error { return k.yield() }
 
-// nextScan returns a channel that receives when the shelf should scan a file, or nil if there is no shelf.
+// nextScan returns a channel that receives when the shelf should scan its next file for damage, or nil if there is no
+// shelf.
 func (k *Keeper) nextScan(last time.Time) <-chan time.Time {
 	if k.opts.Shelf == nil {
 		return nil

@@ -8,8 +8,9 @@ import (
 )
 
 // When a Consul session expires, nobody may take its locks for a while: that is the lock delay. Each locked key has two
-// annotations for this. The kv.Lasting one names the holder, and has the session's lease while the session lives. The
-// kv.Leased one is the guard: it blocks other sessions, and its lease ends later by the lock delay.
+// annotations (hidden keys with extra data) for this. The kv.Lasting annotation names the holder, and has the session's
+// lease while the session lives. The kv.Leased annotation is the guard: it blocks other sessions, and its lease ends
+// later by the lock delay. So a lock delay is running where a key has a guard, but no live holder.
 //
 // A draft is a transaction that is being prepared in memory. A tree is all keys with one prefix.
 
@@ -36,7 +37,8 @@ func (s *Server) findDelays(ctx context.Context, r *request, d *draft) error {
 	return nil
 }
 
-// delaySpans returns a span for each run of consecutive guards whose keys are not held by a live session.
+// delaySpans returns a span for each run of consecutive guards whose keys are not held by a live session. annotations
+// are the kv.Lasting annotations of those keys; one that has a lease names a live holder.
 func delaySpans(guards, annotations []kv.KeyValue) (spans []kv.Span) {
 	held := map[string]bool{}
 	for _, a := range annotations {
@@ -56,7 +58,8 @@ func delaySpans(guards, annotations []kv.KeyValue) (spans []kv.Span) {
 	return spans
 }
 
-// deleteGuards returns the operations that delete a span of guards within one tree, except for those in d.delays.
+// deleteGuards returns the operations that delete the guards in rest, a span within one tree. They skip the spans in
+// d.delays, whose lock delays are running.
 func (d *draft) deleteGuards(rest kv.Span) (list []kv.Op) {
 	for _, delay := range d.delays {
 		if delay.Span.End <= rest.Key || delay.Span.Key >= rest.End {

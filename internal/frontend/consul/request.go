@@ -12,7 +12,7 @@ import (
 	"paxos/internal/store"
 )
 
-// request is an HTTP request.
+// request is a parsed HTTP request to Consul's API, with what is known of its caller.
 type request struct {
 	name        string // the rest of the path: a key, a prefix, a session or a node
 	query       url.Values

@@ -190,6 +190,8 @@ func (s *Server) serve(ctx context.Context, route *route, r *request, body *edge
 	return a, call.Err
 }
 
+// audit writes a request's line to the audit log. If the handler has named no keys or subject, it takes them from the
+// path: as a key on /v1/kv, and otherwise as the subject. On the routes of sessions, only a session's id counts.
 func (s *Server) audit(route *route, r *request, a *answer, err error) {
 	e := r.caller.AuditEntry(r.auditEntry.Verb)
 	e.Keys, e.Subject = r.auditEntry.Keys, r.auditEntry.Subject

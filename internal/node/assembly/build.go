@@ -63,6 +63,8 @@ func (r *instance) buildHub(known func() *paxos.Configuration) error {
 	return err
 }
 
+// newLoop returns the loop that runs the node's role. Each message passes the checks in Options.Admit before the role
+// sees it. Every with… method wraps the earlier checks in one more, and its comment says why.
 func (r *instance) newLoop() *node.Loop {
 	opts := node.Options{Role: r.role.Core(), Network: r.hub, Tick: r.settings.Tick,
 		Admit: r.withIsolationCheck(r.withStrangerCheck(serve.Admit(r.settings, r.role.Rules, r.configuration))),
@@ -114,8 +116,9 @@ func (r *instance) connectLives(ctx context.Context) {
 	}
 }
 
-// withLifeRecording wraps admit, so that a machine records the disks' lives that its nodes receive. An acceptor that
-// runs alone hears from no other acceptor, so it asks the learners (see routes.Server.askVoteStatus).
+// withLifeRecording wraps admit, so that a machine records the disks' lives in the messages that any of its nodes
+// receive. Its acceptor thus learns the lives of the other acceptors. An acceptor in a process of its own hears from no
+// other acceptor, so it asks the learners instead (see routes.Server.askVoteStatus).
 func (r *instance) withLifeRecording(admit func(paxos.Envelope) error) func(paxos.Envelope) error {
 	return func(e paxos.Envelope) error {
 		err := admit(e)

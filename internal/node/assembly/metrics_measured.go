@@ -22,7 +22,7 @@ type nodeMeter struct {
 	syncSize *metrics.Histogram
 	server   httpio.Measures
 	faults   httpbase.Faults
-	shared   bool // the process has other nodes
+	shared   bool // the process has other nodes, which need another processor while this one waits for a sync
 }
 
 // eventMeter measures the times between a role's events. The role has no clock, so the loop stamps each turn once.

@@ -17,7 +17,11 @@ import (
 
 // A cluster is old while its version is below paxos.OldestVersion. Every log begins at paxos.FirstVersion, so a new
 // cluster is old for its first slots. So is a cluster that starts on the directories or the backup of an old release.
-// Learners raise an old cluster at once, and until then client services add no data to it (package session).
+// Learners raise an old cluster's version at once, and until then client services add no data to it (package session).
+//
+// The exception is a cluster in which learners of an earlier release still run, and keep the version low. A node of
+// this release then exits instead. node.ReleaseWatch tells the two cases apart, from the health reports of the
+// learners.
 
 // learnersTimeout is how long a learner may take to report its version.
 const learnersTimeout = time.Second

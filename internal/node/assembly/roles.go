@@ -17,6 +17,7 @@ import (
 )
 
 // These sizes and times are not meant to be tuned. The Config types of the roles explain the fields that they fill.
+// makeLearner, in learner.go, uses some of them too.
 const (
 	pageBytes        = 1 << 20
 	largeBytes       = 32 << 10 // above this size, only one acceptor's vote carries the value
@@ -61,6 +62,10 @@ func (r *instance) makeRole(ctx context.Context) (routes.Role, error) {
 	return routes.Role{}, fmt.Errorf("there is no role %q", r.settings.Role)
 }
 
+// makeAcceptor opens the data directory, and rebuilds the acceptor from the records in its journal. The records go to
+// an acceptor.Recovery one by one, because the journal may not fit in memory. A disk without this node's identity has
+// no records to pass, and gets an empty Recovery. A disk that must not vote (found.Mute) is not an error: its acceptor
+// runs, and says why it does not vote.
 func (r *instance) makeAcceptor(ctx context.Context) (none routes.Role, _ error) {
 	s := r.settings
 	dir, err := r.takeDirectory(ctx)
@@ -133,6 +138,8 @@ func (r *instance) makeProposer() routes.Role {
 	return routes.Role{Proposer: p, Rules: rules}
 }
 
+// makeSession builds the role of a client service. With a program's own state machine (r.Custom), the results of
+// commands come from the learner of the same machine.
 func (r *instance) makeSession() routes.Role {
 	s := r.settings
 	var own paxos.NodeID
@@ -151,6 +158,7 @@ func (r *instance) makeSession() routes.Role {
 	return routes.Role{Session: c, Rules: r.Application.Rules()}
 }
 
+// logTornBatch logs that opening the journal has erased an incomplete batch of records at its end.
 func (r *instance) logTornBatch(file string, offset int64) {
 	r.Log.Warnf("the journal ended with an incomplete write, at byte %d of %s, which is now erased. That is normal "+
 		"after a crash or a power failure; otherwise the disk has lost writes", offset, file)

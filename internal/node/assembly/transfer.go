@@ -8,11 +8,12 @@ import (
 	"paxos/paxos"
 )
 
-// If the state is on disk, the acceptors keep spareSnapshots times --snapshot-bytes of log for the slowest learner.
-// They keep as much for a state in memory, so this costs them no extra memory or start time.
+// spareSnapshots is how much extra log the acceptors keep for the slowest learner, in multiples of --snapshot-bytes. It
+// applies if the state is on disk, and so is costly to fetch from another learner. The acceptors keep as much for a
+// state in memory anyway, so this costs them no extra memory or start time.
 const spareSnapshots = 2
 
-// shortPercent is how full an acceptor's disk is when the acceptor stops waiting for the slowest learner.
+// shortPercent is how full, in percent, an acceptor's disk is when the acceptor stops keeping that extra log.
 const shortPercent = 50
 
 // transferLogEvery is the minimum time between two log lines of the same kind.

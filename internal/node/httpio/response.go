@@ -44,7 +44,7 @@ func Reply(c *gin.Context, status int, v any) error {
 	return nil
 }
 
-// ProblemResponse encodes a problem, and adds the headers that its status requires.
+// ProblemResponse encodes the body of an error response, and adds the headers that its status requires.
 func ProblemResponse(header http.Header, p *httpbase.ProblemDetails) Response {
 	switch p.Status {
 	case http.StatusServiceUnavailable, http.StatusTooManyRequests:

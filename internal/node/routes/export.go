@@ -36,7 +36,9 @@ const (
 	stallTimeout = 15 * time.Minute
 )
 
-// getChosen answers GET /chosen: entries of the log, for people and archives. Learners ask over their streams.
+// getChosen answers GET /chosen: entries of the log, for people and archives. Learners ask over their streams. With the
+// header Prefer: latest, which an archive's follower sends, the learner first tries to catch up, and adds the log's
+// history and the headers of describeForArchive.
 func (s *Server) getChosen(c *gin.Context) error {
 	from, err := httpio.Number(c, "from", 1)
 	if err != nil {
@@ -139,8 +141,9 @@ func writeWithHoles(state paxos.State, w io.Writer) (int64, error) {
 	return state.WriteTo(w)
 }
 
-// writeState answers with the state. It calls newCheck in the loop, and refuses the request if the function that
-// newCheck returns fails.
+// writeState answers with the state. It calls newCheck in the loop, at the moment when it freezes the state, so that
+// the check refers to that state. It calls the function that newCheck returns outside the loop, and refuses the request
+// if that fails.
 func (s *Server) writeState(c *gin.Context, write func(paxos.State, io.Writer) (int64, error),
 	newCheck func() func(*gin.Context) error) error {
 	var check func(*gin.Context) error
@@ -187,7 +190,8 @@ func (s *Server) writeState(c *gin.Context, write func(paxos.State, io.Writer) (
 	return nil
 }
 
-// putArchive answers PUT /archive.
+// putArchive answers PUT /archive, with which an archive's follower reports how far it has stored the log. Only a
+// caller who may export the state may report.
 func (s *Server) putArchive(c *gin.Context) error {
 	const hint = "paxosctl backup --follow sends this request"
 	var report api.Archive
@@ -215,7 +219,8 @@ func (s *Server) putArchive(c *gin.Context) error {
 	return httpio.Reply(c, http.StatusOK, struct{}{})
 }
 
-// describeForArchive sets the headers of api.PreferLatest. Call it in the loop.
+// describeForArchive sets the headers that answer api.PreferLatest: whether a quorum has confirmed the end of the log,
+// the log's time, and the store's revision. Call it in the loop.
 func (s *Server) describeForArchive(h http.Header, isLatest bool) {
 	h.Set(api.HeaderLatest, strconv.FormatBool(isLatest))
 	h.Set(api.HeaderLogTime, strconv.FormatUint(uint64(s.Learner.LogTime()), 10))

@@ -46,7 +46,8 @@ func (s *Server) getMachineLivez(c *gin.Context) error {
 	return replyOK(c)
 }
 
-// headerAllow is a request header with which a probe names the obstacles that it tolerates.
+// headerAllow is a request header with which a readiness probe names a state that it accepts as ready. Its only value
+// is "uninitialised".
 const headerAllow = "Paxos-Allow"
 
 func (s *Server) getMachineReadyz(c *gin.Context) error {
@@ -78,6 +79,7 @@ func (h HostHealth) checkReadyz(r *http.Request) error {
 		return err
 	}
 	for _, n := range h.Nodes() {
+		// A probe with headerAllow skips the following checks, so that the machine stays ready.
 		if n.Server == nil || lenient { // a pod that is removed from its Service gets no more lease renewals
 			continue
 		}
@@ -116,7 +118,8 @@ func (h HostHealth) CheckLive() error {
 	return nil
 }
 
-// CheckReady returns nil if each node is ready in its own role. Use Judge to find out whether they have a quorum.
+// CheckReady returns nil if each node is ready in its own role. Use HostHealth.Judge to find out whether the machine
+// can serve writes, which takes a quorum.
 func (h HostHealth) CheckReady(ctx context.Context) error {
 	for _, n := range h.Nodes() {
 		switch {

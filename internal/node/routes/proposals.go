@@ -78,7 +78,8 @@ func (s *Server) readProposal(c *gin.Context, m *postedMessage, b []byte) error 
 	return nil
 }
 
-// valueSequence is the value's sequence number in the session that is opened for it.
+// valueSequence is the sequence number of the command that {"value": …} stands for. It follows the command that opens
+// its session.
 const valueSequence = 2
 
 // withoutOpenCommand removes the command that opened the session from the answer to {"value": …}.

@@ -19,9 +19,9 @@ const (
 // window limits the bytes of values that a stream has written and its peer has not read. The sender puts marks between
 // the values, and the peer answers each with a receipt.
 //
-// The limit is minWindow plus what was delivered during the last round trip and targetDelay. So it doubles with every
-// round trip until the link is full, and an idle stream starts small again. Streams that share a link converge to
-// equal shares, as in FAST TCP (D. Wei, C. Jin, S. Low and S. Hegde, 2006).
+// The limit is minWindow plus the bytes delivered in a recent period, which lasts one round trip plus targetDelay. So
+// the limit doubles with every round trip until the link is full, and an idle stream starts small again. Streams that
+// share a link converge to equal shares, as in FAST TCP (D. Wei, C. Jin, S. Low and S. Hegde, 2006).
 type window struct {
 	now       time.Time
 	roundTrip time.Duration // the shortest since remeasure

@@ -17,8 +17,8 @@ import (
 	"paxos/paxos"
 )
 
-// A round polls every node once, and publishes one change. Rounds slow down while events are skipped, so that polling
-// adds less load to a busy cluster.
+// A round polls every node once, and publishes the changes as one Update. A node with more than eventsPerRound new
+// events skips the older ones. Rounds then slow down to busyRound, so that polling adds less load to a busy cluster.
 const (
 	normalRound    = 200 * time.Millisecond
 	busyRound      = 500 * time.Millisecond
@@ -29,10 +29,12 @@ const (
 type collector struct {
 	*Source
 
-	mu      sync.Mutex
-	nodes   map[paxos.NodeID]*watchedNode
+	mu    sync.Mutex
+	nodes map[paxos.NodeID]*watchedNode
+	// pending collects the events for the next Update.
 	pending Update
 
+	// sentNodes and sentDeployment (as JSON) are what was last published. An Update repeats them only if they change.
 	sentNodes      []Node
 	sentDeployment []byte
 }
@@ -40,7 +42,8 @@ type collector struct {
 // watchedNode is a node's last known state, and the position reached in its events.
 type watchedNode struct {
 	Node
-	start     string // identifies the node's process; "" until it has answered
+	start string // identifies the node's process; "" until it has answered
+	// last is the number of the newest event that was fetched from that process.
 	last      paxos.Number
 	isPolling bool
 }
@@ -135,7 +138,8 @@ func NodeOf(t diagnose.Target, log client.Log) Node {
 	return nodeOf(t, state, Timing{})
 }
 
-// nodeOf converts a role's state.
+// nodeOf converts a role's state to a Node. An acceptor shows its leader until three heartbeat intervals have passed in
+// silence. It shows the length of the silence only after two intervals, so that a healthy node's state does not change.
 func nodeOf(t diagnose.Target, s api.RoleState, timing Timing) Node {
 	n := Node{ID: t.ID, Role: t.Role, Phase: s.Phase, Leader: s.Leader, Next: max(s.Next, s.Applied), Held: s.Held > 0}
 	if t.Role == paxos.AcceptorRole {

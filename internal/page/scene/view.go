@@ -133,7 +133,7 @@ type cursor struct {
 }
 
 // resetEvents starts a new section of the scene: it records the nodes' states, and forgets the events so far except the
-// last votes.
+// last votes. It fetches only each node's newest event, which moves the node's cursor to the end.
 func (p *playback) resetEvents() {
 	p.earlierVotes = slices.Concat(p.earlierVotes, p.seen.ofKind("accepted")).last(maxEarlier / 2)
 	p.statesAtReset = map[paxos.NodeID]observe.Node{}

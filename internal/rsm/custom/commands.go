@@ -10,8 +10,8 @@ import (
 	"paxos/paxos"
 )
 
-// This application adds four commands to those of package rsm. Numbers are varints. The last two commands need
-// paxos.LeadVersion.
+// This file encodes the four commands that a user's state machine adds to those of package rsm. Numbers are varints.
+// The last two commands need paxos.LeadVersion.
 //
 //	bundle:              | version | 64 | count | count × (length | command) |
 //	check:               | version | 65 |
@@ -70,8 +70,9 @@ func Bundle(commands ...[]byte) []byte {
 
 // Options apply to all commands of a bundle.
 type Options struct {
-	Term uint64 // if not 0, the commands take effect only during this term, of any task (see Claim)
-	// KeyLife applies to a bundle with an idempotency key. It becomes rsm.Bounds.KeyLife, for earlier keys too.
+	Term uint64 // if not 0, the commands take effect only while a Claim of any task holds this term
+	// KeyLife is how long idempotency keys are remembered. It applies to a bundle with such a key, and becomes
+	// rsm.Bounds.KeyLife, for earlier keys too.
 	KeyLife paxos.LogTime
 }
 

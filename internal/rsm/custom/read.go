@@ -11,13 +11,13 @@ import (
 var (
 	// ErrReplaced means that a learner has stopped or restarted, and its earlier Machine is no longer valid.
 	ErrReplaced = errors.New("the learner has stopped, or started anew")
-	// ErrAhead is wrapped by an error of ReadCaughtUp.
+	// ErrAhead means that a DiskMachine has applied more commands than the log has. ReadCaughtUp wraps it.
 	ErrAhead = errors.New("the machine has more commands than the log")
 )
 
-// Read calls f while no method of the user's machine runs, and no batch is open. If the machine allows reads during its
-// writes, f only excludes Restore. Any goroutine may call Read, and several calls of f may overlap. It fails if m no
-// longer owns the user's machine.
+// Read calls f while no method of the user's machine runs, and no batch (a DiskMachine's uncommitted commands) is open.
+// If the machine allows reads during its writes, f only excludes Restore. Any goroutine may call Read, and several
+// calls of f may overlap. It fails with ErrReplaced if a restarted learner's Machine has taken over the user's machine.
 func (m *Machine) Read(ctx context.Context, f func()) error {
 	if m.guard.hasConcurrentReads {
 		return m.readUnder(ctx, m.guard.restoring, f)

@@ -40,7 +40,8 @@ type outcome struct {
 	Reach reach `json:"reach"`
 }
 
-// probe runs a check once, for an instance that was registered at origin.
+// probe runs a check once, for an instance that was registered at the host origin. wasSilent says that the last probe
+// got no answer (see redialTimeout).
 func (r *Registry) probe(ctx context.Context, origin string, c Check, wasSilent bool) outcome {
 	found := c.run(ctx, func(ctx context.Context) (net.Conn, error) {
 		to, err := r.resolve(ctx, origin, c)

@@ -40,7 +40,7 @@ type Watcher struct {
 	Watch
 	set                 *WatchSet
 	seesHiddenKeys      bool // it gets the events of hidden keys too
-	deliveredInRevision int  // changes of the revision next that were delivered in parts
+	deliveredInRevision int  // changes of the revision w.next that were delivered in parts
 	lacksValues         bool // recent events lack values that it needs
 
 	// The feed's mu guards the rest.
@@ -92,7 +92,7 @@ type WatchSet struct {
 	store     *Store
 	feed      *feed       // nil before the first watcher
 	forStream bool        // it serves a Stream, which sees hidden keys and is counted by a store.WatchLimit
-	open      budget.Hold // for the watchers, unless native
+	open      budget.Hold // the watchers' memory; not used if forStream is set
 	ready     chan struct{}
 	watchers  map[*Watcher]bool
 	batches   []batch     // a buffer for Next
@@ -244,6 +244,9 @@ func (s *WatchSet) Next(ctx context.Context) (d Delivery, _ error) {
 	return d, err
 }
 
+// next serves the first queued watcher from the feed's recent events. It reads a learner's history instead if the
+// watcher's rights must be checked again, if its next revision is older than the feed's events or may be compacted, if
+// it is in the middle of a revision, or if the feed lacks values that it needs.
 func (s *WatchSet) next(ctx context.Context, t *budget.Ticket) (Delivery, error) {
 	if s.feed == nil {
 		return Delivery{}, nil
@@ -295,7 +298,8 @@ func (s *WatchSet) next(ctx context.Context, t *budget.Ticket) (Delivery, error)
 	return d, nil
 }
 
-// pop returns the first queued watcher that can be served, nil if there is none.
+// pop returns the first queued watcher that can be served, or nil if there is none. It parks the watchers whose rights
+// are newer than the feed's.
 func (s *WatchSet) pop() *Watcher {
 	for len(s.queue) > 0 {
 		w := s.queue[0]

@@ -32,7 +32,7 @@ func (c *Client) OpenState(ctx context.Context, by store.Caller, source store.So
 	defer s.timer.Stop()
 	request, err := http.NewRequestWithContext(ctx, http.MethodGet, "http://"+l.address+"/snapshot", nil)
 	if err == nil {
-		request.Header.Set("Authorization", "Bearer "+by.Token) // even the empty one: see request.httpRequest
+		request.Header.Set("Authorization", "Bearer "+by.Token) // even if empty, or the node's own rights apply
 		s.response, err = clusterTransport{c.dialer, c.requests}.RoundTrip(request)
 	}
 	if err != nil {

@@ -28,12 +28,13 @@ type answerBuilder struct {
 	query   *Query
 	answer  *Answer
 	ticket  *budget.Ticket
-	encodes bool      // see Learner.Encodes
+	encodes bool      // the caller encodes the answer at once (Learner.Encodes), so loaded values take memory twice
 	loads   *kv.Loads // the values still to be read from disk; nil if values are in memory
 }
 
 // fillThrottled first tries to fill the answer within a small limit. If the query needs more work, it queues for a
-// processor and fills the answer then.
+// processor and fills the answer then. A read that scans manyKeys or more queues at once, and so does a query for the
+// history that wants a whole revision (Query.WholeBytes). A Page has its own rules, and the other kinds never queue.
 func (f *answerBuilder) fillThrottled(ctx context.Context) error {
 	q, t := f.query, f.ticket
 	switch {
@@ -100,8 +101,9 @@ func (f *answerBuilder) find(bytes int64) error {
 	}
 }
 
-// load reserves memory for the answer, and loads the values that are on disk. If the values of events exceed
-// Query.WholeBytes or the budget, it drops the events and sets Answer.Gap.
+// load reserves memory for the answer, and loads the values that are on disk. If the query wants a whole revision of
+// the history, and its values exceed Query.WholeBytes or the budget, load drops the events and sets Answer.Gap. It does
+// the same if a value for the watchers' Feed cannot be loaded.
 func (f *answerBuilder) load() error {
 	q, a := f.query, f.answer
 	if f.loads == nil {
@@ -149,7 +151,8 @@ func scannedKeys(view kv.UserView, t *kv.Txn) (n int) {
 	return n
 }
 
-// Reserve reserves memory in t for an answer of this size to the query.
+// Reserve reserves memory in t for an answer of this size to the query. An answer that the caller cannot ask for in
+// smaller parts (a revision of the history, one key, a page) may take the whole budget instead of being refused.
 func (q *Query) Reserve(t *budget.Ticket, size int64) error {
 	switch _, oneKey := q.OnlyKey(); {
 	case q.Kind == Feed: // never refused, because all watchers of a client service depend on it

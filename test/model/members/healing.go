@@ -34,6 +34,7 @@ func (m *healingModel) start() healingState {
 	return healingState{id, id, id}
 }
 
+// violation finds nothing, because this model checks only progress: see requiresProgress and isGoal.
 func (m *healingModel) violation(healingState) string { return "" }
 
 // answering returns the ids for which a process with this standing answers.
@@ -63,6 +64,8 @@ func (m *healingModel) replaceable(s healingState) set {
 	return m.answering(s, waiting) &^ members
 }
 
+// steps passes each possible step from s to next. A guaranteed step is one that the nodes take sooner or later. An
+// optional step, such as a crash, may never happen. Emptying a disk is guaranteed only with emptiesRemovedDisks.
 func (m *healingModel) steps(s healingState, next stepFunc[healingState]) {
 	replaceable := m.replaceable(s)
 	for i, id := range s {

@@ -6,7 +6,7 @@ import (
 	"paxos/internal/wire"
 )
 
-// withReads serves a stream that has one handler for reads, and another for all other questions.
+// withReads is a Handler that passes a stream's reads to one handler, and all its other requests to another.
 type withReads struct{ reads, others Handler }
 
 func (w withReads) Take(kind wire.Kind, content []byte) error {
