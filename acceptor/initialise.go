@@ -10,7 +10,11 @@ import (
 // These handlers form a cluster, in the steps that formation.go describes. The first acceptor, which has the lowest id,
 // coordinates them. An operator sends Init for an empty cluster, or Begin for one that is restored from a backup. The
 // first acceptor sends Form, which asks for a disk's standing and may name the new cluster; the reply is Formed. When
-// all disks are forming, it sends Enroll, which makes them members. The seeds are the acceptors that the settings name.
+// all disks are forming, it sends Enroll, which makes them members.
+//
+// The seeds are the acceptors that the settings name, and the non-seeds are other acceptors that a blank disk has
+// discovered. A disk is barred if it must not vote. It "lacks its floor" if it has begun to form a restored cluster,
+// but has not yet written the first slot of its log (see begin.go).
 
 // initialise handles an operator's Init or Begin. Other acceptors forward it to the first one.
 func (a *Acceptor) initialise(from paxos.NodeID, m paxos.Message) {
@@ -88,7 +92,8 @@ func (a *Acceptor) missing() []paxos.NodeID {
 	return f.missing(nodes, &a.identity)
 }
 
-// handleForm replies with this disk's standing. If the first acceptor names a cluster, a blank disk starts forming it.
+// handleForm replies with this disk's standing. If the first acceptor names a cluster, a blank disk starts forming it,
+// provided that both acceptors were started with the same seeds.
 func (a *Acceptor) handleForm(from paxos.NodeID, m paxos.Form) {
 	f := &a.formation
 	fresh := a.identity.Standing == paxos.Blank && !a.Barred() && a.cfg.Seeds.IsAcceptor(a.cfg.Node)
@@ -111,7 +116,8 @@ func (a *Acceptor) sendStanding(to paxos.NodeID) {
 }
 
 // handleFormed records another acceptor's standing. The argument at is the slot of the sender's configuration. If it is
-// above 0, the sender's cluster already has a log.
+// above 0, the sender's cluster already has a log. From that, or from a member that is not a seed, a blank disk learns
+// that a cluster exists, and then refuses to form a second one.
 func (a *Acceptor) handleFormed(from paxos.NodeID, at paxos.Slot, m paxos.Formed) {
 	if a.identity.Standing == paxos.Blank && (at > 0 || m.Standing == paxos.Member && !a.cfg.Seeds.IsAcceptor(from)) {
 		a.noteCluster(m.Current)
@@ -121,7 +127,8 @@ func (a *Acceptor) handleFormed(from paxos.NodeID, at paxos.Slot, m paxos.Formed
 	}
 }
 
-// advanceInit takes the next step once all replies for the current step have arrived.
+// advanceInit lets the first acceptor take the next step once all replies for the current step have arrived: from blank
+// to forming, and from forming to member. Every acceptor first checks the replies for conflicts.
 func (a *Acceptor) advanceInit() {
 	f := &a.formation
 	if a.checkConflicts(); !f.isFirst() || a.Barred() {
@@ -191,7 +198,8 @@ func (a *Acceptor) setConflict(why string) {
 	a.answerInit(paxos.Initialised{Progress: paxos.InitRefused, Cluster: a.identity.Cluster, Why: why})
 }
 
-// handleEnroll makes a forming disk a member, if m lists it.
+// handleEnroll makes a forming disk a member, if m lists it. If the disk is blank, or m does not list it, the cluster
+// was created with an earlier disk of this acceptor, and this disk is barred.
 func (a *Acceptor) handleEnroll(from paxos.NodeID, m paxos.Enroll) {
 	listed := m.NewCluster == a.identity.Cluster && paxos.StoreIn(m.Stores, a.cfg.Node) == a.identity.Store
 	switch {

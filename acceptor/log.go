@@ -38,6 +38,8 @@ type voteLog struct {
 	failure     error      // the first failure to read a value from the journal
 }
 
+// logConfig holds the settings of a voteLog. pageBytes limits the values in one page, the votes that one message
+// carries. keepBytes limits the values in memory. If journal is nil, all values stay in memory.
 type logConfig struct {
 	journal              Shelf
 	pageBytes, keepBytes int
@@ -86,7 +88,8 @@ func (l *voteLog) Put(vote paxos.Vote) {
 	l.time = max(l.time, value.Time)
 }
 
-// From implements Votes. A page is limited by pageBytes and pageSlots, but its first entry always fits.
+// From implements Votes. It returns one page of the votes from the slot first on, the slot at which the next page
+// begins, and whether more votes follow. A page is limited by pageBytes and pageSlots, but its first entry always fits.
 func (l *voteLog) From(first paxos.Slot) (entries []paxos.Entry, next paxos.Slot, more bool) {
 	i, _ := slices.BinarySearch(l.slots, first)
 	next = max(first, l.floor)
@@ -126,7 +129,8 @@ func (l *voteLog) page(first paxos.Slot, withValues bool) paxos.Voted {
 	return m
 }
 
-// peek returns the vote in a slot, and whether there is one whose value is in memory or small enough to read quickly.
+// peek returns the vote in a slot. It reports false if there is no vote, or if the value is no longer in memory and is
+// too large to read quickly from the journal.
 func (l *voteLog) peek(slot paxos.Slot) (paxos.Entry, bool) {
 	const quickBytes = 32 << 10
 	v, voted := l.votes[slot]

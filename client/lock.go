@@ -233,7 +233,8 @@ func (c *Client) leaseFor(ctx context.Context, options lockOptions) (Leased, err
 	return c.Grant(ctx, options.ttl)
 }
 
-// wait joins the queue once, then polls until the place is first.
+// wait joins the queue once, then polls until the place is first. It retries while the cluster is unavailable or an
+// outcome is unknown. It gives up at any other error, if the store is full, or when ctx or the lease ends.
 func (e *queueEntry) wait(ctx context.Context, path, value string) error {
 	ctx, cancel := context.WithCancelCause(ctx)
 	defer cancel(nil)
@@ -335,6 +336,7 @@ func (e *queueEntry) consistency() ReadOption {
 	return SessionAfter(e.sessionToken)
 }
 
+// findPlace returns the first place in q that matches, with its fields Held and Ahead set.
 func findPlace(q Queue, match func(Place) bool) (Place, bool) {
 	if q.Holder != nil && match(*q.Holder) {
 		place := *q.Holder

@@ -23,14 +23,16 @@ const (
 	maxSpareBytes = 32 << 10
 )
 
+// countCommand counts a write or Get, up to firstStreamedCommand.
 func (c *Client) countCommand() {
 	if c.commandCount.Load() < firstStreamedCommand {
 		c.commandCount.Add(1)
 	}
 }
 
-// streamTo returns the stream to an address, and begins to open it if necessary. It returns nil if the caller must use
-// HTTP. A write waits for the opening. A read does not, so an Upgrade that hangs never delays it.
+// streamTo returns the stream to the client's address with the index at, and begins to open it if necessary. It returns
+// nil if the caller must use HTTP. A write sets waits, and waits for the opening until the deadline of b. A read does
+// not, so an Upgrade that hangs never delays it.
 func (c *Client) streamTo(b *timeBudget, at int, waits bool) *calls.Stream {
 	if at >= len(c.streams) {
 		return nil
@@ -63,7 +65,7 @@ type streamedCall struct {
 	body   []byte
 }
 
-// Append appends the command's frame to b. The stream calls it just before sending, so the timeout is up to date.
+// spareCall returns a streamedCall from the address's pool, or a new one.
 func spareCall(a *calls.Address) *streamedCall {
 	if x, ok := a.CallPool.Get().(*streamedCall); ok {
 		return x
@@ -71,6 +73,8 @@ func spareCall(a *calls.Address) *streamedCall {
 	return &streamedCall{}
 }
 
+// Append appends the frame of the command or read to b. The stream calls it just before sending, so the timeout is up
+// to date.
 func (s *streamedCall) Append(b []byte, id uint64) []byte {
 	if s.budget.now = s.Now; s.get != nil {
 		read := wire.Read{ID: id, Timeout: s.budget.serviceTimeout(), Freshness: s.get.freshness, Seen: s.get.seen}
@@ -87,7 +91,8 @@ func (s *streamedCall) free(a *calls.Address) {
 	}
 }
 
-// tryStream is like tryHTTP, but uses a stream. If usedStream is false, nothing was sent and the caller must use HTTP.
+// tryStream makes one attempt to send a command, like tryHTTP, but over a stream. next reports whether the caller may
+// try another address. If usedStream is false, nothing was sent and the caller must use HTTP.
 func tryStream(b timeBudget, s *calls.Stream, req *request) (next bool, err error, usedStream bool) {
 	cmd := spareCall(s.Address)
 	defer cmd.free(s.Address)
@@ -115,7 +120,8 @@ func tryStream(b timeBudget, s *calls.Stream, req *request) (next bool, err erro
 	return next, err, true
 }
 
-// readAnswer decodes an answer from a stream. A problem means that the command changed nothing.
+// readAnswer decodes an answer from a stream, and stores the result in req.command. It returns a Problem if the service
+// or the state machine refused the command, which then changed nothing.
 func (req *request) readAnswer(cmd *streamedCall, s *calls.Stream) (problem *Problem, err error) {
 	switch cmd.Kind {
 	case wire.KindRefused:

@@ -154,6 +154,8 @@ func (t *transport) WriteTo(b []byte, address string) (time.Time, error) {
 	return time.Now(), err
 }
 
+// DialAddressTimeout opens a stream to a process. For echoName it returns a connection in memory, over which this
+// process joins itself (see echo.go).
 func (t *transport) DialAddressTimeout(a memberlist.Address, timeout time.Duration) (net.Conn, error) {
 	if a.Name == echoName {
 		return newEchoConn(t.label), nil

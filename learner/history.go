@@ -33,10 +33,12 @@ func (l *Learner) trustsHistory(h *paxos.History) bool {
 	return l.vouching.trusts(h, l.history(), l.known.Configuration)
 }
 
-// noteHistory records the history in a reply to any query of this process. If the disk is not a valid voter, for
-// example because it is a clone, its reply is recorded only if it contradicts this learner. A learner that kept running
-// while the acceptors were restored from old disks refuses all their messages, but must still find out that they
-// continue with another history.
+// noteHistory records the history in a reply to any query of this process. It stops the learner if so many acceptors
+// contradict it that no quorum can vouch for its history any more.
+//
+// If the disk is not a valid voter, for example because it is a clone, its reply is recorded only if it contradicts
+// this learner. A learner that kept running while the acceptors were restored from old disks refuses all their
+// messages, but must still find out that they continue with another history.
 func (l *Learner) noteHistory(disk paxos.StoreOf, m *paxos.HighestIs, isValidVoter bool) {
 	// m.Question is the query's number. This process numbers its queries upwards from the random Config.Question.
 	isOurs := l.known.IsVoter(disk.Acceptor, disk.Store) && m.Question > l.cfg.Question && m.Question <= l.reads.number
@@ -53,9 +55,9 @@ func (l *Learner) noteHistory(disk paxos.StoreOf, m *paxos.HighestIs, isValidVot
 	}
 }
 
-// isAheadOfReplies reports whether this learner had applied a slot before q that no reply to q covers. A quorum of
-// intact disks has every chosen slot, so these disks have lost that slot. A disk that has not replied may still have
-// it, and the next leader would then continue after it.
+// isAheadOfReplies reports whether this learner, before it sent the query q, had applied a slot above the highest slot
+// in the replies to q. A quorum of intact disks has every chosen slot, so the disks that replied have lost that slot. A
+// disk that has not replied may still have it, and the next leader would then continue after it.
 func (l *Learner) isAheadOfReplies(q *query) bool {
 	return l.cfg.Eras != nil && max(q.highest, l.known.At())+1 < q.applied
 }

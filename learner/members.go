@@ -11,6 +11,7 @@ import (
 // Learners). A node is "listed" if it is in the current configuration or, during a change of members, in the previous
 // one. A configuration's At is the slot of its last change, or 0 if it is not in the log yet.
 
+// members holds a learner's own state about its membership. The configuration itself is in Learner.known.
 type members struct {
 	left         bool // the learner has left its cluster for good, so that a recovery can take its state
 	mustAnnounce bool // Flush must announce the configuration
@@ -33,6 +34,9 @@ func (l *Learner) otherLearners() []paxos.NodeID {
 	return slices.DeleteFunc(ids, func(id paxos.NodeID) bool { return id == l.cfg.Node })
 }
 
+// handleConfigured handles a configuration that another node has announced. If it is that of a cluster which has
+// replaced this learner's cluster in a recovery, the learner leaves. Otherwise it adopts the configuration if that is
+// newer.
 func (l *Learner) handleConfigured(cluster paxos.ClusterID, c *paxos.Configuration) {
 	switch {
 	case c.Replaces(l.known.Cluster) || c.Replaces(l.cfg.Cluster):
@@ -49,6 +53,8 @@ func (l *Learner) adoptApplied() {
 	}
 }
 
+// noteNewConfiguration arranges for a newly adopted configuration to be announced. All slots up to its At are chosen,
+// so the learner also knows that it must apply them.
 func (l *Learner) noteNewConfiguration() {
 	c := l.known.Configuration
 	l.members.mustAnnounce, l.reads.lastQuorum = true, nil
@@ -140,9 +146,10 @@ func (l *Learner) proposeHold() {
 	l.propose(newChore(l.cfg.Encode(hold), l.next))
 }
 
-// waitsForNewLearner reports whether the learner self must withhold its Hold, because a new learner runs and has sent
-// none. A learner is new if the change adds it, or its machine has a new disk. It may be fetching a state from before
-// the change, and a complete change would make the slots after that state unavailable (see snapshots.Offer.Expire).
+// waitsForNewLearner reports whether the learner self must withhold its Hold, because a new learner runs and has not
+// sent its own Hold yet. A learner is new if the change adds it, or its machine has a new disk. It may be fetching a
+// state from before the change, and a complete change would make the slots after that state unavailable (see
+// snapshots.Offer.Expire). This matters only with Config.FreezePartial, because only then do learners fetch offers.
 func waitsForNewLearner(m paxos.Members, self paxos.NodeID, running []paxos.NodeID) bool {
 	c := m.Configuration
 	isNew := func(id paxos.NodeID) bool {

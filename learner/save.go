@@ -37,6 +37,7 @@ func (l *Learner) stepSnapshots(from paxos.NodeID, m paxos.Message) {
 	}
 }
 
+// stepKeeper handles the keeper's replies. A finished save may let the learner apply slots that had to wait for it.
 func (l *Learner) stepKeeper(m paxos.Message) {
 	switch m := m.(type) {
 	case paxos.SnapshotSaved:
@@ -95,8 +96,9 @@ func (l *Learner) saveInterimIfDue() {
 	}
 }
 
-// saveSnapshot saves the current state, as soon as the keeper is free. A state machine with a Checkpoint may be unable
-// to apply while it is frozen, so saveWanted freezes it only then.
+// saveSnapshot saves the current state, as soon as the keeper is free. A state machine with Config.Checkpoint may be
+// unable to apply while it is frozen. So saveSnapshot only requests its save, and saveWanted freezes the state once the
+// keeper is idle.
 func (l *Learner) saveSnapshot() {
 	if l.cfg.Checkpoint != nil {
 		l.saver.RequestFreeze()
@@ -121,6 +123,7 @@ func (l *Learner) saveWanted() {
 	}
 }
 
+// saveQueued passes the queued state to the keeper, if the saver allows a save now.
 func (l *Learner) saveQueued() {
 	if m := l.saver.Next(l.known.Configuration, l.tick); m != nil {
 		l.send(paxos.Keeper, *m)
@@ -204,6 +207,8 @@ func (l *Learner) report() {
 	}
 }
 
+// tickSnapshots does the periodic work on snapshots. It repeats the reports, retries a save that did not fit, applies
+// slots that had to wait, starts the saves that are due, and decides disputes about digests that have timed out.
 func (l *Learner) tickSnapshots() {
 	if !l.keepsSnapshots() || !l.hasJoined() {
 		return

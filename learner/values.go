@@ -26,7 +26,7 @@ type sources struct {
 // sender holds what a learner knows about an acceptor as a source of values.
 type sender struct {
 	highest  paxos.Slot // the highest slot in its votes
-	penalty  int        // see slowPenalty
+	penalty  int        // how many more votes must arrive before the learner waits for it again; see slowPenalty
 	timedOut bool       // it has not voted since the learner gave up waiting on a thin link
 }
 
@@ -63,7 +63,8 @@ func (s *sources) senderOf(slot paxos.Slot, voters *paxos.Configuration) paxos.N
 
 // isUnderWay reports whether a slot's value, which has been missing for ticks, is probably still arriving over a thin
 // link. A second copy would only delay it. Votes arrive in order, so the value cannot arrive after its sender's vote
-// for the same or a later slot.
+// for the same or a later slot. The wait lasts for the link's timeout, or slowLinkWait times as long while the link is
+// busy. When it ends, isUnderWay marks the sender as timed out.
 func (s *sources) isUnderWay(slot paxos.Slot, c *paxos.Configuration, ticks int) bool {
 	id := s.senderOf(slot, c)
 	a := s.senderState(id)
@@ -111,6 +112,7 @@ func (s *sources) giveUp(slot paxos.Slot) bool {
 	return true
 }
 
+// awaitsValue reports whether the value of the next slot to apply is probably still arriving over a thin link.
 func (l *Learner) awaitsValue() bool {
 	return l.highestSeen >= l.next && l.sources.isUnderWay(l.next, l.known.Configuration, l.catchUp.behindTicks)
 }
@@ -140,8 +142,9 @@ func (l *Learner) requestValue(mayWait bool) {
 	}
 }
 
-// tickValue ends the wait for a value. The acceptor on the same machine is often just the last one to vote, so the
-// learner waits for it until the second tick.
+// tickValue asks a voter for the value of the next slot, if that slot is chosen and its value has not arrived by this
+// tick. The acceptor on the same machine is often just the last one to vote, so the learner waits for it until the
+// second tick.
 func (l *Learner) tickValue() {
 	if l.open.chosenAt(l.next) != nil {
 		l.requestValue(l.sources.lateSlot != l.next && l.known.Configuration.HasVoterBeside(l.cfg.Node))

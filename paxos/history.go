@@ -91,8 +91,8 @@ func (h *History) At(slot Slot) (Era, bool) {
 	return firstEra, !h.HasEras()
 }
 
-// For returns the part of h that a node needs for a comparison, if that node's history ends at next or later. It
-// returns nil if h has no eras.
+// For returns the part of h that another node needs to compare h with its own history, which ends at the slot next or
+// later. It omits the eras that end before slot next-1. It returns nil if h has no eras.
 func (h *History) For(next Slot) *History {
 	if !h.HasEras() {
 		return nil
@@ -132,7 +132,8 @@ func (h *History) Covers(other *History) bool {
 type Histories map[StoreOf]*History
 
 // Dispute reports whether h is in doubt: it conflicts with the history of a disk of c, and no quorum supports h against
-// that disk. A history that ends before the two diverge supports neither.
+// that disk. A disk supports h if its history agrees with h, and is long enough to tell h from the conflicting history.
+// A history that ends before the two diverge supports neither.
 func (all Histories) Dispute(c *Configuration, h *History) bool {
 	return slices.ContainsFunc(c.Disks, func(disk StoreOf) bool {
 		conflicting := all[disk]
@@ -171,7 +172,8 @@ func readEras(r *reader) []Era {
 	})
 }
 
-// append appends nothing if h is nil, so that the enclosing form is the one from before HistoryVersion.
+// append appends the binary form of h. It appends nothing if h is nil, so a message or record without a history has the
+// same encoding as before HistoryVersion.
 func (h *History) append(b []byte) []byte {
 	if h == nil {
 		return b

@@ -174,8 +174,9 @@ func (r *Replica) raiseVersion(ctx context.Context) {
 // paxos.RestoredID).
 const restoreMethod = "short"
 
-// restoredID returns the id of the cluster that begins with the data that has this digest. If an earlier call has
-// installed the state, it returns that call's id.
+// restoredID returns the id for a new cluster that begins with the data that has this digest. If an earlier call with
+// the same data has already given the learner's disk an id, it returns that id, and isInstalled reports whether the
+// state is on that disk. It returns errNotNew if a replica belongs to another cluster.
 func (r *Replica) restoredID(ctx context.Context, acceptor *service, digest paxos.Digest) (id paxos.ClusterID,
 	isInstalled bool, _ error) {
 	n, err := r.await(ctx, &r.learner)
@@ -232,6 +233,7 @@ func (r *Replica) awaitCopies(ctx context.Context) error {
 	}
 }
 
+// lacksState reports whether a learner is silent or unhealthy, or has no snapshot yet.
 func lacksState(h *api.Health) bool {
 	if h == nil || h.Status != "ok" {
 		return true

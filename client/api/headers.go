@@ -1,6 +1,14 @@
 package api
 
-// Headers of the store's answers and requests.
+// These are the headers of the store's answers and requests.
+//
+// The answer to a read describes the state that it read: the store's revision (HeaderRevision), the read's consistency,
+// the learner that answered, and how many milliseconds the state may be out of date (HeaderAge). If that is unknown, it
+// has HeaderNotCaughtUp instead. HeaderCreate, HeaderMod, HeaderVersion and HeaderLease describe the key that was read.
+//
+// HeaderToken carries a session token. A read with the consistency "session" that sends the token of an earlier answer
+// sees a state that is at least as new. HeaderFence, in the form LOCK:TOKEN, makes a write take effect only while that
+// lock is held with that token.
 const (
 	HeaderRevision    = "Paxos-Revision"
 	HeaderCreate      = "Paxos-Create-Revision"

@@ -68,6 +68,8 @@ func tornError(err error, midFrame ...bool) error {
 	return err
 }
 
+// decodeStart decodes the first frame of a process: the trace's version (1 byte), the process's id and its start time
+// (8 bytes each), and then an identity record, which carries the node's id and its seeds.
 func (f *frameReader) decodeStart(payload []byte) (Start, error) {
 	if len(payload) < 1 || payload[0] != TraceVersion {
 		return Start{}, f.errorf("this program reads only trace version %d", TraceVersion)

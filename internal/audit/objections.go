@@ -96,8 +96,8 @@ func (j *Judge) Objections() []Objection {
 	return all
 }
 
-// deferredResults runs the deferred checks and returns their results. It does not keep the results, because more
-// reports may follow.
+// deferredResults runs the deferred checks. It returns all objections, and what could not be judged. It leaves the
+// judge as it was, because the judge may still be told of further turns.
 func (j *Judge) deferredResults() ([]Objection, NotJudged) {
 	before, counts, notJudged := j.objections, j.counts, j.notJudged
 	j.objections = append([]Objection(nil), before...)
@@ -109,20 +109,22 @@ func (j *Judge) deferredResults() ([]Objection, NotJudged) {
 
 // Counts says how much the judge has seen, so that a test can tell that a run was not empty.
 type Counts struct {
-	Processes  int64 `json:"processes"`
-	Records    int64 `json:"records"`
-	Envelopes  int64 `json:"envelopes"`
-	Promises   int64 `json:"promises"`  // promise records
-	Votes      int64 `json:"votes"`     // distinct by acceptor, slot, ballot and value
-	Proposals  int64 `json:"proposals"` // distinct by slot, ballot and value
-	Elections  int64 `json:"elections"` // ballots under which something was proposed
-	Ballots    int64 `json:"ballots"`   // ballots that any proposer used
-	Chosen     int64 `json:"chosen"`    // slots
-	Noops      int64 `json:"noops"`     // chosen slots without a command
-	Commands   int64 `json:"commands"`  // in chosen slots
-	Pages      int64 `json:"pages"`     // pages of votes that were compared with the records
-	Floors     int64 `json:"floors"`
-	Applied    int64 `json:"applied"` // entries, at all learners
+	Processes int64 `json:"processes"`
+	Records   int64 `json:"records"`
+	Envelopes int64 `json:"envelopes"`
+	Promises  int64 `json:"promises"`  // promise records
+	Votes     int64 `json:"votes"`     // distinct by acceptor, slot, ballot and value
+	Proposals int64 `json:"proposals"` // distinct by slot, ballot and value
+	Elections int64 `json:"elections"` // ballots under which something was proposed
+	Ballots   int64 `json:"ballots"`   // ballots that any proposer used
+	Chosen    int64 `json:"chosen"`    // slots
+	Noops     int64 `json:"noops"`     // chosen slots without a command
+	Commands  int64 `json:"commands"`  // in chosen slots
+	Pages     int64 `json:"pages"`     // pages of votes that were compared with the records
+	// Floors counts the floors that acceptors have written.
+	Floors  int64 `json:"floors"`
+	Applied int64 `json:"applied"` // entries, at all learners
+	// Installed counts the states that learners have loaded, and Outcomes the outcomes of commands.
 	Installed  int64 `json:"installed"`
 	Outcomes   int64 `json:"outcomes"`
 	Placements int64 `json:"placements"`        // acknowledgements that were checked

@@ -27,6 +27,8 @@ func (j *Judge) checkSentPromise(p *process, a *acceptor, b paxos.Ballot) {
 	a.sentPromise = b
 }
 
+// checkPromise checks a Promise message: its ballot, its floor, the chosen watermark that it reports, and its page of
+// votes.
 func (j *Judge) checkPromise(p *process, a *acceptor, m paxos.Promise) {
 	j.checkSentPromise(p, a, m.Ballot)
 	j.checkSentFloor(p, a, m.Floor)
@@ -39,6 +41,8 @@ func (j *Judge) checkPromise(p *process, a *acceptor, m paxos.Promise) {
 	j.checkPage(p, a, page{m.First, m.Next, m.More, m.Floor, m.Ballot})
 }
 
+// checkAccepted checks that each vote in an Accepted message is on the acceptor's disk (written-before-said), and not
+// in a truncated slot (below-floor). checkLearn does the same for a Learn.
 func (j *Judge) checkAccepted(p *process, a *acceptor, m paxos.Accepted) {
 	j.checkSentPromise(p, a, m.Ballot)
 	for _, at := range m.Slots {

@@ -94,7 +94,7 @@ func (c *change) IsHole() bool {
 	return at != nil && c.valueSize > 0 && at.Pack == hole{}
 }
 
-// Shows reports whether the key of c still has the value of c.
+// Shows reports whether the key of c still has the value of c, that is, whether both are at the same location on disk.
 func (v *View) Shows(c *Change) bool {
 	now := v.get(c.key())
 	return now != nil && now.Location() == c.Location()
@@ -119,7 +119,7 @@ func (v *View) WithoutKeys(keys []string) *View {
 		next.remove(next.get(key))
 	}
 	next.endRevision()
-	next.revision++ // the history of the compacted revision itself would stay
+	next.revision++ // compacting keeps the changes of the compacted revision itself, so go one revision further
 	next.compacted = next.revision
 	next.sweep(unlimited)
 	return next.freeze()
@@ -142,6 +142,8 @@ func EachPut(slot paxos.Slot, value *paxos.Value, visit func(key, value string))
 	}
 }
 
+// eachPut visits the values that one command would put. A value that the command appends to the log of values is
+// visited under sentKey.
 func eachPut(body []byte, sentKey string, visit func(key, value string)) {
 	command, _ := decode(body) // a malformed command puts nothing
 	switch c := command.(type) {

@@ -16,6 +16,7 @@ import (
 // above that revision, or else at the current key. So it follows few links, even if the key has a million changes.
 const marksEvery = 32
 
+// isMark reports whether c is a mark. That includes every deletion, because a deletion has the version 0.
 func (c *change) isMark() bool { return c.version%marksEvery == 0 }
 
 // previousVersion returns the version before c. It returns nil if c created the key, or if compaction freed that
@@ -110,8 +111,9 @@ func (s *store) eachChange(f func(*change) bool) {
 	visitDeletedUpTo("", true)
 }
 
-// eachAt visits the keys of a span as they were at a revision. It subtracts the changes that it examines from *visits,
-// and stops when that becomes negative.
+// eachAt visits the keys of a span as they were at a revision. It merges the existing keys with the keys that have
+// marks, because a deleted key appears only there. For each key it walks back from the last change. It subtracts the
+// changes that it examines from *visits, and stops when that becomes negative.
 func (s *store) eachAt(span Span, revision Revision, visits *int, f func(*change) bool) {
 	if span.End == "" {
 		*visits--
@@ -169,7 +171,8 @@ const maxSteps = 8
 // changesPerKey is how many changes countAt examines in the time in which eachAt visits one key.
 const changesPerKey = 16
 
-// hasFewChangesSince reports whether countAt is cheaper than eachAt, which visits a span's keys and its deletions.
+// hasFewChangesSince reports whether countAt is the cheaper way to count a span's keys at a revision. countAt examines
+// all later changes, whereas eachAt visits the span's keys and its deletions.
 func (s *store) hasFewChangesSince(revision Revision, span Span) bool {
 	changes, keys := int(s.changes.end-s.changes.from(revision+1)), s.count(span)
 	return changes <= changesPerKey*keys || span.End != "" && changes <= changesPerKey*(keys+s.countMarks(span))

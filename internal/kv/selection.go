@@ -63,7 +63,8 @@ func (s Sort) compare(a, b sortedChange) int {
 	return strings.Compare(a.key(), b.key())
 }
 
-// selectKeys returns the keys of a range that pass its Filter, in the order of its Sort. count includes the other keys.
+// selectKeys returns the keys of a range that pass its Filter, in the order of its Sort. count also includes the keys
+// that the Filter leaves out. The work is charged to remaining, the budget of the command.
 func (s *store) selectKeys(r *Range, remaining *budget) (list []sortedChange, count int) {
 	s.walk(r, remaining, func(c *change) bool {
 		if count++; r.Filter.passes(c) {
@@ -103,6 +104,7 @@ func (s *store) loadForSorting(list []sortedChange, remaining *budget) bool {
 	return true
 }
 
+// putSelection appends the binary form of a range's NoCount, Sort and Filter. readSelection is its inverse.
 func putSelection(b []byte, r *Range) []byte {
 	b = codec.PutBool(append(codec.PutBool(b, r.NoCount), byte(r.Sort.By)), r.Sort.Descending)
 	for _, bound := range [...]Revision{r.Filter.MinMod, r.Filter.MaxMod, r.Filter.MinCreate, r.Filter.MaxCreate} {

@@ -20,7 +20,8 @@ func (v *View) As(identity Identity) (UserView, *Failure) {
 	return UserView{view: v, caller: c}, fail
 }
 
-// Unrestricted returns the unrestricted View, if the user may read everything.
+// Unrestricted returns the underlying View if the user may read everything, and fails otherwise. The caller's roles are
+// nil exactly if it has the role Root, or users are disabled.
 func (u UserView) Unrestricted() (*View, *Failure) {
 	if u.caller.roles != nil {
 		return nil, failure(FailDenied, "user %q does not have the role %q, which may read everything", u.caller.name,
@@ -40,34 +41,34 @@ func (u UserView) Users() (*Users, *Failure) {
 // May returns nil if the user may access a span, and otherwise the failure.
 func (u UserView) May(access Access, s Span) *Failure { return u.caller.checkAccess(access, s) }
 
-// Applied is like View.Applied.
+// Applied returns the first slot that is not applied yet.
 func (u UserView) Applied() paxos.Slot { return u.view.Applied() }
 
-// Time is like View.Time.
+// Time returns the log time.
 func (u UserView) Time() paxos.LogTime { return u.view.Time() }
 
-// Revision is like View.Revision.
+// Revision returns the store's current revision.
 func (u UserView) Revision() Revision { return u.view.Revision() }
 
-// Compacted is like View.Compacted.
+// Compacted returns the revision below which the history is gone, or 0 if nothing is compacted.
 func (u UserView) Compacted() Revision { return u.view.Compacted() }
 
-// WatchableFrom is like View.WatchableFrom.
+// WatchableFrom returns the first revision from which a span can be watched.
 func (u UserView) WatchableFrom(s Span) Revision { return u.view.WatchableFrom(s) }
 
-// Sizes is like View.Sizes.
+// Sizes estimates how much the whole state holds.
 func (u UserView) Sizes() Sizes { return u.view.Sizes() }
 
 // UsersRevision counts the changes of users and rights.
 func (u UserView) UsersRevision() uint64 { return u.view.users.revision }
 
-// Get is like View.Get.
+// Get returns a key, and whether it exists. It fails if the user may not read the key.
 func (u UserView) Get(key string) (KeyValue, bool, *Failure) {
 	found, fail := u.Find(key)
 	return found.Load(), found.Exists(), fail
 }
 
-// Range is like View.Range.
+// Range reads a range of keys like View.Range. It fails unless the user may read the whole span.
 func (u UserView) Range(r Range) (RangeResult, *Failure) {
 	if fail := u.caller.checkAccess(MayRead, r.Span); fail != nil {
 		return RangeResult{}, fail
@@ -98,10 +99,11 @@ func (u UserView) MayReadLease(id LeaseID) *Failure {
 	return nil
 }
 
-// Leases is like View.Leases.
+// Leases returns the ids of all leases. It needs no right.
 func (u UserView) Leases() []LeaseID { return u.view.Leases() }
 
-// Queue is like View.Queue.
+// Queue returns all places (contenders) in the queue of a lock or an election, the holder first. It fails unless the
+// user may read the queue's keys.
 func (u UserView) Queue(q Queue, name string) ([]Place, *Failure) {
 	if fail := u.caller.checkAccess(MayRead, q.Span(name)); fail != nil {
 		return nil, fail
@@ -109,7 +111,7 @@ func (u UserView) Queue(q Queue, name string) ([]Place, *Failure) {
 	return placesOf(name, u.view.queueKeys(q, name), u.deferred), nil
 }
 
-// Place is like View.Place.
+// Place is like Queue, but returns only the holder, followed by the place with the given token if that is another one.
 func (u UserView) Place(q Queue, name string, token Revision) ([]Place, *Failure) {
 	if fail := u.caller.checkAccess(MayRead, q.Span(name)); fail != nil {
 		return nil, fail
@@ -117,13 +119,14 @@ func (u UserView) Place(q Queue, name string, token Revision) ([]Place, *Failure
 	return u.view.readPlace(q, name, token, u.deferred), nil
 }
 
-// Outcome is like View.Outcome. Only Root and the command's own user may read a result.
+// Outcome returns the outcome of the command with an idempotency key. Only Root and the command's own user may read a
+// result.
 func (u UserView) Outcome(key string) (o paxos.Outcome, known bool, fail *Failure) {
 	o, known = u.view.Outcome(key)
 	return u.checkOutcome(o, known)
 }
 
-// OutcomeOf is like View.OutcomeOf. Only Root and the command's own user may read a result.
+// OutcomeOf is like Outcome, but finds the command by its name.
 func (u UserView) OutcomeOf(name paxos.CommandName) (o paxos.Outcome, known bool, fail *Failure) {
 	o, known = u.view.OutcomeOf(name)
 	return u.checkOutcome(o, known)

@@ -63,13 +63,14 @@ func catalogUser(s *storeconfig.Catalog, hasTLS bool) (store.Credentials, error)
 	return store.Credentials{Name: s.User, Password: password}, err
 }
 
-// isOwnPort reports whether an address is a port of this cluster.
+// isOwnPort reports whether an address is a port of this cluster's own nodes.
 func (n *storeNode) isOwnPort(to netip.AddrPort) bool {
 	return isPortOf(n.Network.System, n.Gossip.Members(), n.frontEnds.listeners, to)
 }
 
 // isPortOf reports whether the address to has both a host and a port of the cluster. Gossip does not publish the ports
-// for Consul and DNS, so other nodes are assumed to use the same ports as this node.
+// for Consul and DNS, so other nodes are assumed to use the same ports as this node. If it cannot tell whether the host
+// is this one, it assumes so.
 func isPortOf(system network.System, members []gossip.Member, listeners []api.Listener, to netip.AddrPort) bool {
 	var addresses []string
 	for _, l := range listeners {

@@ -39,14 +39,16 @@ func (s *Session) rename(p *pendingCommand) bool {
 	return true
 }
 
-// keepOutcome keeps a command's outcome available for AbandonTicks.
+// keepOutcome makes the cluster keep a command's outcome for AbandonTicks, so that a user who did not get the outcome
+// can still ask for it. It does so for at most MaxPending commands.
 func (s *Session) keepOutcome(sequence paxos.Sequence) {
 	if len(s.abandoned) < s.cfg.MaxPending {
 		s.abandoned[sequence] = s.tick + s.cfg.AbandonTicks
 	}
 }
 
-// largeResult is the size in bytes from which a result counts towards KeptBytes.
+// largeResult is the size in bytes from which a result counts towards Config.KeptBytes, the limit on the results that
+// the cluster keeps for this session.
 const largeResult = 1 << 10
 
 // settle ends a pending command, and sends the answer to its user, if a user is waiting.

@@ -42,8 +42,9 @@ func (p *process) recordFinishRequests() {
 	}
 }
 
-// Turned implements node.Meter. It checks that a leader serves Finish requests fairly: no request may wait while the
-// leader serves more than two requests per learner.
+// Turned implements node.Meter, and is called with the events of each turn of the loop. It checks that a leader serves
+// Finish requests fairly: no request may wait while the leader serves more than two requests per learner. A request is
+// dropped when it is served, when the ballot changes, or when its slot lies before the oldest listed configuration.
 func (p *process) Turned(_ time.Time, _ int, events []paxos.Event) {
 	w := p.world
 	if len(events) > 0 {

@@ -58,7 +58,7 @@ func (w *World) rollBackVolume() {
 	}
 	w.partition()
 	w.runUntil(w.now+3*second, nil)
-	if restarts < 2 { // otherwise its messages look like late ones, and are just ignored
+	if restarts < 2 { // after more restarts, the old disk's messages look like late ones, and are just ignored
 		w.checkDistrustedByAll(m.acceptor.id)
 	}
 }
@@ -82,8 +82,8 @@ func (w *World) addUser(u *user) {
 	w.events.schedule(w.now, userActs, int32(u.number))
 }
 
-// allMachinesVote reports whether no checker has found a violation, no disk is about to fail, and every machine's disk
-// is a voter.
+// allMachinesVote reports whether the cluster is undisturbed: no checker has found a violation, no change of members is
+// under way, no disk is lost or about to fail, every node runs, and every acceptor's disk is a voter.
 func (w *World) allMachinesVote() bool {
 	c := w.members().Configuration
 	return len(w.objections) == 0 && c != nil && c.Complete() && !slices.Contains(w.diskArmed, true) &&

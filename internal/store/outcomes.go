@@ -35,7 +35,7 @@ func OutcomeOf(o paxos.Outcome) Outcome {
 			out.Status = "partly"
 		}
 	}); err == nil {
-		return out // a bundle has no single revision or result
+		return out // Unbundle succeeds only for a bundle, which has no single revision or result
 	}
 	_, single := kv.SplitOwner(o.Result) // the outcome that a burn returns still has its owner
 	result, err := kv.DecodeResult(single)

@@ -52,8 +52,8 @@ func (n *Node) NeedsUsers() bool {
 	return cluster.IsZero() || cluster.IsClosed()
 }
 
-// PrepareChange returns the command to submit for a change of users, or why the change is refused. Without TLS the
-// command cannot lock root out.
+// PrepareChange returns the command to submit for a change of users, or why the change is refused. Without TLS nobody
+// can log in with a certificate, so the returned command fails if it would leave root without a password login.
 func (n *Node) PrepareChange(change any) (any, error) {
 	_, enables := change.(kv.EnableUsers)
 	_, disables := change.(kv.DisableUsers)
@@ -70,11 +70,12 @@ func (n *Node) PrepareChange(change any) (any, error) {
 	return kv.KeepRootLogin(change), nil
 }
 
-// RequireRights locks the learner until its users have a revision, which may be UnknownRights. Call it before the loop
-// runs.
+// RequireRights locks the learner until the revision of its users (kv.Users.Revision) is at least revision, which may
+// be UnknownRights. Call it before the loop runs.
 func (r *Reader) RequireRights(revision uint64) { r.minUsersRevision.Store(revision) }
 
-// observeUsers publishes the users of the present state. It must be called in the loop.
+// observeUsers makes the users of the present state visible to other goroutines. Once a learner with UnknownRights has
+// caught up, it also records their revision as the required one. It must be called in the loop.
 func (r *Reader) observeUsers() {
 	users := r.Machine.Users()
 	if users != r.users.Load() {
@@ -91,7 +92,8 @@ func (r *Reader) IsLocked() bool {
 	return users == nil || r.isLockedWith(users)
 }
 
-// UsersState returns the value of api.Health.Users.
+// UsersState returns whether users are enabled, disabled, or pending because the learner is locked, for
+// api.Health.Users.
 func (r *Reader) UsersState() string {
 	switch {
 	case r.IsLocked():

@@ -85,6 +85,7 @@ func CheckCommand(c paxos.Command, limits kv.Limits) (mayBundle bool, err error)
 // Check validates an encoded command, and returns it as a Request.
 func (s *Store) Check(call Call, body []byte) (Request, error) { return check(call, body, s.Limits()) }
 
+// check implements Store.Check. The command has no session and sequence number yet, so it is checked with placeholders.
 func check(call Call, body []byte, limits kv.Limits) (Request, error) {
 	command := paxos.Command{Session: 1, Sequence: 1, Key: call.Key, Body: body}
 	mayBundle, err := CheckCommand(command, limits)
@@ -126,12 +127,13 @@ func OnlyPut(t kv.Txn) *kv.Put {
 	return t.Then[0].Put
 }
 
-// result is the fate of a submitted command (applied, not applied or unknown), or the loop's error.
+// result is what a submitted command ends with: its fate (applied, not applied or unknown), or the loop's error.
 type result struct {
 	settled paxos.Settled
 	err     error
 }
 
+// commandWaiter is the Receiver on which submit waits for the result of one command.
 type commandWaiter struct{ waiter[result] }
 
 func (w *commandWaiter) Settle(s *paxos.Settled, err error) { w.values <- result{*s, err} }
@@ -158,9 +160,9 @@ func (s *Store) submit(ctx context.Context, r Request, timeout time.Duration, no
 	return got.settled, err
 }
 
-// start hands a command to the loop, and returns the rest of its timeout. A small command may take the bypass; any
-// other first waits for room in the window, which limits the bytes in flight. start reports false if the command was
-// not submitted.
+// start hands a command to the loop, and returns the rest of its timeout. A command first waits for room in the window,
+// which limits the bytes in flight. A small command may skip that wait, through the bypass (see bypass.go). start
+// reports false if the command was not submitted.
 func (s *Store) start(ctx context.Context, sub Submission, timeout time.Duration) (left time.Duration, ok bool) {
 	if left, ok = timeout, s.batcher.bypass.enter(&sub); !ok {
 		sub, left, ok = s.awaitWindow(ctx, sub, timeout)

@@ -35,7 +35,8 @@ func (w *Watch) ResyncHint() string {
 	return resyncHint
 }
 
-// CheckFrom returns why a watch cannot begin in a store with this history, or nil.
+// CheckFrom returns why the watch cannot begin at w.From, or nil. revision is the store's current revision, and
+// compacted is the oldest revision that it still keeps.
 func (w *Watch) CheckFrom(compacted, revision kv.Revision) error {
 	switch {
 	case w.Resumed && w.From > revision+1: // that revision came from another cluster
@@ -65,8 +66,8 @@ type PartSink interface {
 	Part(events []kv.Event, last bool) error
 }
 
-// CutOffAfter returns how long watches and waits go on while no learner is known to keep up with a quorum: 3.75 s with
-// the default settings. That is enough for an election, or to move to another learner.
+// CutOffAfter returns how long watches, and requests that wait for a change, go on while no learner is known to keep up
+// with a quorum: 3.75 s with the default settings. That is enough for an election, or to move to another learner.
 func (n *Node) CutOffAfter() time.Duration {
 	return max(1500*time.Millisecond, n.Settings.RequestTimeout, 2*n.Settings.Election) * 5 / 2
 }
@@ -80,7 +81,7 @@ func (n *Node) BehindAfter() time.Duration { return max(n.CutOffAfter()*2/3, 5*n
 // the reader needs no right to it: on a stream, a learner asks the acceptors before it checks rights.
 const ProbeKey = "~"
 
-// cutOffMarker marks a CutOffError.
+// cutOffMarker is the Extra of a CutOffError. IsCutOff uses it to tell that error from others with the same code.
 type cutOffMarker struct{}
 
 // CutOffError returns the error that ends watches and waits after CutOffAfter.

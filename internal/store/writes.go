@@ -122,6 +122,8 @@ func (w *Write) returnsPrev() bool {
 	return w.Put != nil && w.Put.Prev || w.Delete != nil && w.Delete.Prev
 }
 
+// conditionFailed returns the error of a write whose condition did not hold. read holds the responses of the
+// transaction's Else, from which the error takes the current key.
 func (a *CommandResult) conditionFailed(read []kv.Response) error {
 	e := serve.NewError(ConditionFailed, "the key is not as the request demands",
 		"nothing was changed; the field current shows the key, if it exists")

@@ -12,7 +12,7 @@ import (
 
 // instance is an open DiskMachine whose calls a watchdog monitors. An error of the machine ends the experiment. The
 // embedded diskCheck supplies the commands (steps), and the results and states of the reference run, which never
-// crashes.
+// crashes. An image is a copy of the machine's files at one moment; the field files records such images.
 type instance struct {
 	*diskCheck
 	machine replica.DiskMachine
@@ -119,7 +119,8 @@ func (m *instance) sync() {
 	}
 }
 
-// snapshot freezes the machine, and writes the view after change has run.
+// snapshot freezes the machine, calls change, and only then writes the frozen view. It returns the written bytes, which
+// change must not have affected.
 func (m *instance) snapshot(change func()) []byte {
 	var view replica.View
 	m.call("Freeze", func() (err error) { view, err = m.machine.Freeze(); return err })

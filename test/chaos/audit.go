@@ -31,6 +31,7 @@ func (r *run) audit() error {
 		r.report.Logf("not judged: %d slots and %d answers, watermarks above slot %d: they rest on what was not seen",
 			unjudged.Slots, unjudged.Answers, unjudged.Watermark)
 	}
+	// A Guest is an external workload. It checks its own responses against the chosen log.
 	if r.guestFinished {
 		return r.judgeGuest(replay)
 	}

@@ -29,9 +29,13 @@ type damage struct {
 type verdict string
 
 const (
-	sameState     verdict = "as before"
-	refusedDisk   verdict = "refused"
-	refusedFile   verdict = "one file refused"
+	// sameState means that the node has recovered the state that it had before the damage.
+	sameState verdict = "as before"
+	// refusedDisk means that the node has noticed the damage, and does not start or does not vote.
+	refusedDisk verdict = "refused"
+	// refusedFile means that a learner has started without the damaged or missing file.
+	refusedFile verdict = "one file refused"
+	// lastBatchLost means that an acceptor has dropped its last batch, as after a power cut during that write.
 	lastBatchLost verdict = "as if torn"
 )
 
@@ -47,9 +51,9 @@ func readAllFiles(d *memfs.Disk) (names []string, content map[string][]byte, err
 	return names, content, nil
 }
 
-// forEachDamage calls try for every damage to a disk: a flipped bit in each byte; each sector zeroed, wholly or half;
-// each file truncated at each sector and by one byte, removed, or swapped with each other file of its kind. batch is
-// the journal's last write.
+// forEachDamage calls try for every damage to a disk, until try returns false: a flipped bit in each byte; each sector
+// zeroed, wholly or half; each file truncated at each sector and by one byte, removed, or swapped with each other file
+// of its kind. batch is the journal's last write.
 func forEachDamage(d *memfs.Disk, batch extent, rng *rand.Rand, try func(damage) bool) error {
 	names, content, err := readAllFiles(d)
 	if err != nil {

@@ -92,7 +92,9 @@ func (e *explorer) fail(at crashPath, o diskDriver, damageText string, err error
 	}
 }
 
-// runNode starts the node and runs some steps. It calls onPoint, if not nil, at every crash point and at the end.
+// runNode starts the node on a disk, runs the steps, and closes the node. The driver o performs these operations, and
+// returns an error if the node recovers anything other than what it has acknowledged or was writing. runNode calls
+// onPoint, if not nil, at every crash point and at the end.
 func (e *explorer) runNode(disk *memfs.Disk, o diskDriver, steps []step,
 	onPoint func(crashPoint, *memfs.Disk, diskDriver)) (*recordingFS, error) {
 	t := &recordingFS{disk: disk}
@@ -120,7 +122,8 @@ func (e *explorer) fs(t *recordingFS) wal.FS {
 }
 
 // crashExhaustively returns the callback for the crash points of a lifecycle's first run. It cuts the power with each
-// possible outcome. It also kills the process, restarts it, and then cuts the power.
+// possible outcome. After a failed sync (p.failed), and at some other points, it kills the process, restarts it, and
+// only then cuts the power.
 func (e *explorer) crashExhaustively(root crashPath) func(crashPoint, *memfs.Disk, diskDriver) {
 	return func(p crashPoint, d *memfs.Disk, o diskDriver) {
 		if e.failed != nil {
@@ -205,7 +208,8 @@ func (e *explorer) crashAgain(at crashPath, changes int, d *memfs.Disk, o diskDr
 	}
 }
 
-// count counts a state and reports whether its bytes were not seen before.
+// count counts a crash state, and reports whether its bytes were not seen before. first says that the state follows the
+// lifecycle's first crash.
 func (e *explorer) count(o diskDriver, d *memfs.Disk, first bool) bool {
 	e.counts[statesKey]++
 	if first {
@@ -236,6 +240,7 @@ func (e *explorer) tryAllDamage(at crashPath, d *memfs.Disk, o diskDriver, batch
 	}
 }
 
+// tryStaleSectors checks each damage that resets one sector of the journal on d to its content on the disk before.
 func (e *explorer) tryStaleSectors(at crashPath, before, d *memfs.Disk, o diskDriver, batch extent) {
 	list, err := staleSectors(before, d, batch)
 	if err != nil {
@@ -246,6 +251,7 @@ func (e *explorer) tryStaleSectors(at crashPath, before, d *memfs.Disk, o diskDr
 	}
 }
 
+// checkDamaged applies a damage to a copy of d, starts the node on that copy, and counts the verdict.
 func (e *explorer) checkDamaged(at crashPath, dmg damage, d *memfs.Disk, o diskDriver) {
 	disk, err := dmg.apply(d)
 	v := verdict("")

@@ -37,6 +37,7 @@ var loads = []load{
 	{configMaps, configMap, 8, 625, time.Second},
 	{widgets, widget, 2, 100, time.Second},
 	{deployments, deployment, 1, 10, 4 * time.Second},
+	// Pods have no writer: Kubernetes' controllers create them for the Deployments.
 	{id: pods},
 }
 

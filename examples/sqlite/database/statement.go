@@ -70,7 +70,7 @@ func (c *conn) close() (err error) {
 }
 
 // authorize stops a user's SQL from controlling the transaction, opening other files, or creating state that only one
-// connection would have.
+// connection would have, such as temporary tables and most pragmas. This package's own statements may do all that.
 func (c *conn) authorize(action sqlite3.AuthorizerActionCode, name, value, schema,
 	_ string) sqlite3.AuthorizerReturnCode {
 	isAllowed := true
@@ -122,7 +122,8 @@ func isUserError(err error) bool {
 		code == sqlite3.FULL) // AUTOINCREMENT has run out of numbers: see writerVFS
 }
 
-// runUserSQL runs a user's statements, each with run.
+// runUserSQL prepares the statements in s.SQL one after the other, and calls run with each statement and its share of
+// s.Args. The result has the rows of the last statement.
 func (c *conn) runUserSQL(s Statement, run func(*sqlite3.Stmt, []any) ([][]any, error)) (result Result, err error) {
 	defer c.recoverPanic(&err)
 	lower := strings.ToLower(s.SQL)
@@ -278,6 +279,8 @@ func (db *DB) beginRead() (c *conn, err error) {
 	return c, nil
 }
 
+// endRead ends the transaction of beginRead. It keeps the connection for reuse, or closes it if it is unusable or
+// enough are kept.
 func (db *DB) endRead(c *conn) error {
 	if !c.hasPanicked && (c.GetAutocommit() || c.Exec("ROLLBACK") == nil) {
 		select {

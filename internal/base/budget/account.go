@@ -106,6 +106,10 @@ func (a *Account) IsThrottlingOther(caller string) bool {
 
 // grant adds n bytes to a hold if they fit, and reports whether it did. isNext means that no waiter is ahead of the
 // hold.
+//
+// The main part serves the next hold, and any hold that already has bytes in it, unless the caller is greedy. A hold
+// that is alone in the main part may exceed its size. Otherwise an urgent or small hold may use the spare part, but a
+// greedy caller gets none of its second half.
 func (a *Account) grant(h *Hold, n int64, isNext bool) bool {
 	fits := a.main+n <= a.mainSize() || a.main == h.main
 	isSmall := h.main+h.spare+n <= a.sizes.Small && a.spare+n <= a.sizes.Spare-a.sizes.Spare/8
@@ -174,7 +178,8 @@ func (a *Account) enqueue(h *Hold, n int64) *waiter {
 	return w
 }
 
-// removeFromCounts removes a waiter from the counts. The caller is not charged for the bytes in refund.
+// removeFromCounts subtracts a waiter that leaves the queue from the account's totals. refund is the number of bytes
+// that the waiter did not get: the caller's virtual finish time moves back by that much.
 func (a *Account) removeFromCounts(w *waiter, refund int64) {
 	u := a.callers[w.hold.Caller]
 	if u.wanted, u.finish = u.wanted-w.bytes, u.finish-float64(refund); u.wanted == 0 {

@@ -49,6 +49,7 @@ func (e *Explanation) activeConfiguration() *paxos.Configuration {
 	return e.Configuration
 }
 
+// readQuorum returns the size of the quorum of phase 1 in the active configuration.
 func (e *Explanation) readQuorum() int {
 	if e.Configuration == nil {
 		return e.Quorum.Needed
@@ -74,8 +75,9 @@ func (e *Explanation) lostDiskRemedy(x Node) Remedy {
 		lost, disk, e.quorumWithout())}
 }
 
-// suggestRecovery suggests paxosctl recover if the disks that may be intact are too few to elect a leader, or if no
-// learner can apply further slots.
+// suggestRecovery suggests paxosctl recover if the disks that may be intact are too few to elect a leader, if no
+// learner can apply further slots, or if a recovery was begun and has not ended. A disk may be intact if its acceptor
+// votes, does not answer, or was only started with the wrong list of acceptors.
 func (e *Explanation) suggestRecovery() {
 	needed, intactDisks := e.Quorum.Needed, 0
 	if e.Configuration != nil {
@@ -102,8 +104,8 @@ func (e *Explanation) suggestRecovery() {
 	}
 }
 
-// canProgress reports whether a learner can apply more slots, or may do so once it runs. A learner that is Behind lacks
-// slots that the acceptors have truncated, and progresses only if it is fetching a snapshot.
+// canProgress reports whether a learner can apply more slots, or may do so once it runs. If roleState.Behind is not 0,
+// the learner lacks slots that the acceptors have truncated, and progresses only if it is fetching a snapshot.
 func canProgress(x Node) bool {
 	return !x.nonMember && (x.Health == nil || x.roleState.Fetched > 0 || x.roleState.Behind == 0)
 }

@@ -279,7 +279,8 @@ func (f *Faults) update(match func(Fault) bool, change func(*Fault)) (found []Fa
 	return found, err
 }
 
-// dropTransient drops the faults that end when the whole cluster stops.
+// dropTransient drops the faults that end when the whole cluster stops. A lost disk and guests outlast a stop, so these
+// faults stay recorded.
 func (f *Faults) dropTransient() error {
 	if list, err := f.List(); len(list) == 0 {
 		return err

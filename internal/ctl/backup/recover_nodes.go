@@ -16,7 +16,9 @@ import (
 // recovered state. A learner supplies a saved state (the base), and an acceptor supplies votes for later slots. A hole
 // is a value that the base has lost. A source's Offer function fills holes with the source's own copies.
 
-// nodeSources returns the running learners and acceptors as sources.
+// nodeSources returns the running learners and acceptors as sources. An acceptor counts only if it still has an intact
+// disk of the lost cluster (plan.Remaining). The learners come first, so that only the votes after their states are
+// fetched.
 func (r *recoverCmd) nodeSources(ctx context.Context) (sources []*salvage.Source, _ error) {
 	from := paxos.Slot(1) // votes that a learner has already applied are not needed
 	for _, s := range slices.Concat(r.plan.WithRole(paxos.LearnerRole), r.plan.WithRole(paxos.AcceptorRole)) {
@@ -80,6 +82,7 @@ func (r *recoverCmd) learnerSources(s *plans.Survivor) []*salvage.Source {
 		return err
 	}
 	source.Load = func(ctx context.Context) (*salvage.Base, error) {
+		// This state is the base, so it cannot fill its own holes.
 		source.Offer = nil
 		view, err := r.fetchState(ctx, s, r.loader.spool.Spill)
 		return &salvage.Base{State: view}, err
@@ -134,6 +137,7 @@ func (r *recoverCmd) acceptorSource(ctx context.Context, s *plans.Survivor, from
 	})
 }
 
+// eachVote calls visit for each of an acceptor's votes that has a value, from a slot on. It fetches them page by page.
 func (r *recoverCmd) eachVote(ctx context.Context, s *plans.Survivor, from paxos.Slot,
 	visit func(paxos.Vote) error) (err error) {
 	for page := (paxos.Voted{Next: from, More: true}); page.More && err == nil; {

@@ -14,6 +14,7 @@ import (
 	"paxos/paxos"
 )
 
+// run finds the cluster's nodes, and creates the restored cluster on them.
 func (r *restoreCmd) run(cmd *cobra.Command) error {
 	ctx, cancel := r.CommandContext(cmd)
 	defer cancel()

@@ -304,7 +304,8 @@ func (c *nodeAddress) set(a string) { c.mu.Lock(); c.address = a; c.mu.Unlock() 
 
 func (c *nodeAddress) get() string { c.mu.Lock(); defer c.mu.Unlock(); return c.address }
 
-// followNode follows a node until ctx ends. Event numbers start at 1 again after a restart.
+// followNode sends the events of one node to events until ctx ends, and reconnects whenever the stream breaks. It
+// prints a note when the node falls silent, is back, or has restarted. Event numbers start at 1 again after a restart.
 func (l *logsCmd) followNode(ctx context.Context, p *cli.Cluster, id paxos.NodeID, address *nodeAddress,
 	events chan<- client.Event) {
 	ticker := time.NewTicker(RetryInterval)

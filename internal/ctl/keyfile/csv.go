@@ -205,6 +205,9 @@ func (r *csvReader) readError(err error) error {
 	return err
 }
 
+// entry converts a row to an Entry, and decodes its key and value as the column encoding says. With json, a cell that
+// begins with a quotation mark is a JSON string. With base64 the value is also in base64, and with base64-both so is
+// the key.
 func (r *csvReader) entry(row []string, line int) (Entry, error) {
 	for i, cell := range row {
 		if (i >= len(r.header) || r.header[i] == "") && strings.TrimSpace(cell) != "" {
@@ -260,7 +263,8 @@ func (r *csvReader) entry(row []string, line int) (Entry, error) {
 	return e, nil
 }
 
-// decodeCell returns the text of a cell in a row that has an encoding.
+// decodeCell returns the text of a cell in a row that has an encoding. A cell that begins with a quotation mark is a
+// JSON string, and any other cell stands for itself.
 func decodeCell(cell string) (text string, err error) {
 	if !strings.HasPrefix(cell, `"`) {
 		return cell, nil

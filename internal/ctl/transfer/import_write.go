@@ -36,7 +36,9 @@ type importWriter struct {
 	startTime     time.Time
 	startRevision uint64 // the store's revision before the first block of this process
 
-	mu                     sync.Mutex
+	mu sync.Mutex
+	// written counts the keys that this process has written. writtenBefore counts those of blocks that an earlier
+	// process of the same run had written.
 	written, writtenBefore int
 	revision               uint64 // of the last block
 	hasUnknownOutcome      bool   // the outcome of a block is unknown
@@ -45,6 +47,8 @@ type importWriter struct {
 	leaseIDs map[kv.LeaseID]kv.LeaseID
 }
 
+// run writes the blocks of the file, several at a time, between the run's two markers. This is the second pass over the
+// file: the first has made the plan, and each block must still have the checksum that the plan recorded.
 func (w *importWriter) run(ctx context.Context) error {
 	if err := w.findRun(ctx); err != nil {
 		return err
@@ -56,7 +60,8 @@ func (w *importWriter) run(ctx context.Context) error {
 	defer progress.Finish()
 	g, groupCtx := errgroup.WithContext(ctx)
 	g.SetLimit(maxInflight)
-	index, subjectsInFlight := 0, false // annotations must wait for the keys that they describe
+	// An annotation, a hidden key with extra data, must wait for its subject: the key that it describes.
+	index, subjectsInFlight := 0, false
 	for b, err := range w.blocks(&importPlan{format: w.plan.format}) {
 		if cli.ExitCode(err) == exit.Usage || err == nil && (index >= len(w.plan.sums) || b.sum != w.plan.sums[index]) {
 			err = errFileChanged // the first pass read this file without an error
@@ -153,7 +158,11 @@ func hasNoLease(err error) bool { return cli.KindOf(err) == kv.FailNoLease }
 // day.
 const resumableHours = 23
 
-// findRun resumes the last run of these keys if it is unfinished and --anew is not set. Otherwise it begins a run.
+// findRun sets runID. It resumes the last run of these keys if that is unfinished and --anew is not set. Otherwise it
+// begins a run.
+//
+// The runs that begin in one hour are numbered from 0. To find the last run, findRun goes back hour by hour, and counts
+// the begin markers of each hour.
 func (w *importWriter) findRun(ctx context.Context) error {
 	hour := time.Now().Unix() / 3600
 	for hoursAgo := -1; hoursAgo <= resumableHours; hoursAgo++ { // another machine's clock may be ahead
@@ -192,6 +201,7 @@ func (w *importWriter) runName(hour int64, number int) string {
 	return fmt.Sprintf("%s-%d-%d", w.plan.contentID(), hour, number)
 }
 
+// hasMarker reports whether the marker "begin" or "end" of a run was applied.
 func (w *importWriter) hasMarker(ctx context.Context, hour int64, number int, marker string) (bool, error) {
 	o, err := cli.WithinTimeout(ctx, w.Env, func(ctx context.Context) (client.Outcome, error) {
 		return w.cluster.Outcome(ctx, w.runName(hour, number)+"-"+marker)
@@ -209,7 +219,8 @@ func (w *importWriter) writeMarker(ctx context.Context, marker string) error {
 	return err
 }
 
-// put writes keys at one revision, or in halves if the cluster allows fewer operations, or a lease has ended.
+// put writes entries in one transaction, under the idempotency key name, and updates the counts. If the cluster allows
+// fewer operations, or the lease of an entry has ended, put writes each half of the entries separately.
 func (w *importWriter) put(ctx context.Context, name string, entries []keyfile.Entry) error {
 	var txn client.Txn
 	for _, e := range entries {

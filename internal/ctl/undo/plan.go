@@ -105,7 +105,9 @@ func (u *undoRun) compare(ctx context.Context, keys int) (*plan, error) {
 	return &p.plan, nil
 }
 
-// compareSpan compares a range of keys, page by page. rest is the part that is not yet compared.
+// compareSpan compares a range of keys, page by page. rest is the part that is still to be read from the store. Each
+// later page begins with the last key of the page before, which readPage omits. piece is the range that one page
+// covers.
 func (p *planner) compareSpan(ctx context.Context, rest kv.Span) error {
 	for lastCompared := ""; ; {
 		live, more, err := p.readPage(ctx, rest, lastCompared)
@@ -228,8 +230,9 @@ func (p *planner) leaseDiffers(old *kv.KeyValue, live *liveKey) bool {
 	return *cmp.Or(live.Lease, new(kv.LeaseID)) != old.Lease && (old.Lease == 0 || p.leaseExists(old.Lease))
 }
 
-// restoredFlags returns the annotation that restores a key's Consul flags, or nil if the flags are unchanged. A Consul
-// session that holds the key still holds it afterwards.
+// restoredFlags returns the annotation (a hidden key beside the key) that restores a key's Consul flags, or nil if the
+// flags are unchanged. An annotation that is older than the key belongs to a deleted key of that name, and counts as
+// empty. A Consul session that holds the key still holds it afterwards.
 func (p *planner) restoredFlags(old *kv.KeyValue, live *liveKey) *client.RestoredValue {
 	liveFlags := p.annotations[old.Key]
 	restored := &client.RestoredValue{Mod: new(liveFlags.Mod)}

@@ -97,7 +97,8 @@ func (c *clock) earliest() time.Time {
 	return time.Now().Round(0).Add(slices.Min(slices.Collect(maps.Values(ahead))))
 }
 
-// problem names a clock that is wrong, or returns "".
+// problem returns a sentence that names a clock which is far from the majority's, or "" if there is none. It calls this
+// host "the follower", the program that writes the archive.
 func (c *clock) problem() string {
 	ahead, names := c.offsets()
 	correction := c.correction()

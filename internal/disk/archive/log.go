@@ -73,8 +73,8 @@ func (l *Log) seek(slot paxos.Slot) (err error) {
 	return fmt.Errorf("the archive lacks slot %d", slot)
 }
 
-// TimeOf returns the time of a slot in the current segment, or of the previous segment's last slot. ok is false for any
-// other slot.
+// TimeOf returns the time of a slot in the current segment, which is the one read last, or of the previous segment's
+// last slot. ok is false for any other slot.
 func (l *Log) TimeOf(slot paxos.Slot) (_ time.Time, ok bool) {
 	if s := l.current; s != nil && s.First <= slot && slot <= s.Last {
 		return s.Times[slot-s.First], true
@@ -154,9 +154,10 @@ func (l *Log) offer(ctx context.Context, holes *salvage.Holes) error {
 	return nil
 }
 
-// check compares a replayed state with the history and revision that the segment recorded for the same slot. The
-// history is a list of eras, each with a hash that covers all earlier slots. So this also proves that the base and all
-// segments so far belong to one history.
+// check implements salvage.Source.Check. When the replay reaches the last slot of the current segment, check compares
+// the state with the history and revision that the segment recorded. The history is a list of eras (runs of slots from
+// one leader), each with a hash that covers all earlier slots. So this also proves that the base and all segments so
+// far belong to one history.
 func (l *Log) check(m *kv.Machine) error {
 	s := l.current
 	switch {

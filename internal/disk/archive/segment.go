@@ -49,7 +49,7 @@ type header struct {
 	LogTime paxos.LogTime `json:"log_time,omitempty"`
 }
 
-// Segment is the entries of consecutive slots.
+// Segment is a segment in memory: the log entries of consecutive slots, and the fields of the header (see header).
 type Segment struct {
 	File
 	History  *paxos.History
@@ -127,7 +127,8 @@ func decodeSegment(f *File, content []byte) (*Segment, error) {
 		body: body}, nil
 }
 
-// decodeEntries decrypts and decompresses the body, and fills in Entries and Times.
+// decodeEntries decrypts and decompresses the body, and fills in Entries and Times. If Catalog.Survey has found that
+// the writer's clock was wrong, all entries get the file's corrected time.
 func (s *Segment) decodeEntries(identities []age.Identity) error {
 	if s.recipientsID != "" {
 		compressed, err := backups.Decrypt(bytes.NewReader(s.body), identities)
@@ -200,7 +201,8 @@ func (r Reader) Check(ctx context.Context, f *File) (s *Segment, _ error) {
 	return s, r.asDamage(ctx, f, err)
 }
 
-// CanOpen returns an error if none of the identities can decrypt a segment that Check has returned.
+// CanOpen returns an error if none of the identities (age's private keys) can decrypt a segment that Check has
+// returned.
 func (r Reader) CanOpen(s *Segment) (err error) {
 	if s.recipientsID != "" {
 		_, err = backups.Decrypt(bytes.NewReader(s.body), r.Identities)

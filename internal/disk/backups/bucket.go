@@ -48,7 +48,7 @@ type bucket struct {
 	clock        atomic.Pointer[ClockReading]
 }
 
-// bucket returns a place. It sends no request.
+// bucket returns the Place for the files under a prefix in the named bucket. It sends no request.
 func (s S3) bucket(name, prefix string) (*bucket, error) {
 	if err := s3utils.CheckValidBucketName(name); err != nil {
 		return nil, usageErrorf("the bucket %q: %w", name, err)
@@ -102,7 +102,7 @@ func (b *bucket) RoundTrip(r *http.Request) (*http.Response, error) {
 	return response, nil
 }
 
-// Clock implements Place.
+// Clock implements Place. It returns the store's time, from the Date header of its latest response.
 func (b *bucket) Clock() ClockReading { return *cmp.Or(b.clock.Load(), &ClockReading{}) }
 
 func (b *bucket) key(name string) string { return path.Join(b.prefix, name) }
@@ -130,7 +130,7 @@ func (b *bucket) listOne(ctx context.Context) error {
 	return ctx.Err()
 }
 
-// Answers implements Place.
+// Answers implements Place. It reports whether a single attempt to list the bucket succeeds.
 func (b *bucket) Answers(ctx context.Context) bool {
 	return b.try(ctx, waitingInterval, b.listOne) == nil
 }

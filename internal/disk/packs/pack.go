@@ -54,7 +54,7 @@ func (p *pack) setFiles(files ...packFile) { p.copies.Store(&files) }
 
 func (p *pack) diskBytes() int64 { return p.size * int64(len(p.files())) }
 
-// Load implements kv.Pack.
+// Load implements kv.Pack. It returns the value at a location, or "" if no copy of the pack has it intact.
 func (p *pack) Load(at *kv.Location, size int) string {
 	if p.damaged.Load() { // prefer a repaired value: a bad sector can take seconds to fail
 		if value := p.shelf.repairs.value(at); value != "" {
@@ -127,8 +127,9 @@ func (p *pack) writeDamageMarker() error {
 	return cmp.Or(err, opts.FS.SyncDir(opts.Dir))
 }
 
-// verify reads one synced copy from the disk, and checks the heads and the kept values. at returns the location of a
-// value, or nil to skip that value.
+// verify reads one synced copy of the pack from the disk, and checks the heads and the kept values against their
+// hashes. at returns the location of the value of p.changes[index], or nil to skip that value. pause is called before
+// each read from the file, to pace the work; its error ends the check.
 func (p *pack) verify(f packFile, at func(index int) *kv.Location, pause func() error) error {
 	damaged, err := p.findDamage(f, at, pause)
 	if err == nil && len(damaged) > 0 {
@@ -170,9 +171,11 @@ func (p *pack) findDamage(f packFile, at func(int) *kv.Location, pause func() er
 	return damaged, asDamage(f.path, p.headsAt, checkHash(b, p.headsHash))
 }
 
-// locationOf returns the location of a kept change that has moved to this pack.
+// locationOf returns where the value of p.changes[index] is stored. That change must be kept, and must already point to
+// this pack.
 func (p *pack) locationOf(index int) *kv.Location { return p.changes[index].Location() }
 
+// pausingReader calls pause before each read, and fails if pause does.
 type pausingReader struct {
 	io.Reader
 	pause func() error

@@ -131,7 +131,8 @@ func (s *Shelf) fetch(h kv.Head) string {
 	return ""
 }
 
-// Repair implements kv.Repairer.
+// Repair implements kv.Repairer. It fetches a damaged value from another learner, and keeps it in memory for Load. It
+// reports whether the value is available now. If not, it records the value as lost.
 func (p *pack) Repair(c *kv.Change) bool {
 	s, at, h := p.shelf, c.Location(), c.Head()
 	value := at.Pack.Load(at, int(h.Size)) // another goroutine may have been faster, or the disk may work again

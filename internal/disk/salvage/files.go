@@ -27,7 +27,8 @@ var nodeFile = regexp.MustCompile(
 // Files turns backups and the files of data directories into sources, from which a state can be salvaged. It keeps the
 // files open until Close, and never writes to them.
 type Files struct {
-	// Load reads a snapshot or a backup. Its error is a DamageError if it wraps a *snapshot.DamageError.
+	// Load reads a snapshot or a backup. If its error wraps a *snapshot.DamageError, this package treats the file as
+	// damaged, and returns a DamageError.
 	Load func(ctx context.Context, name string, file io.ReaderAt) (*Base, error)
 	// Checked is called with the size of each value that is verified in a pack.
 	Checked func(bytes int)
@@ -41,6 +42,8 @@ type Files struct {
 	roots []*savedState
 }
 
+// file is an open file of a data directory, or a backup. stem is its name without the suffixes: a slot or an id.
+// isAside says that a node has set the file aside, and no longer uses it.
 type file struct {
 	*os.File
 	size     int64
@@ -127,6 +130,8 @@ type directory struct {
 	bindings []wal.Binding // the cluster and disk ids in the identity files
 }
 
+// add opens the file at path, and records it by its kind: a pack, a segment of a journal, an identity file, or a saved
+// state. It ignores any other file. Only a saved state becomes a source at once.
 func (fileSet *Files) add(d *directory, path string) error {
 	parts := nodeFile.FindStringSubmatch(filepath.Base(path))
 	if parts == nil {

@@ -46,6 +46,7 @@ func (fileSet *Files) readState(f *file) *Source {
 	return &s.Source
 }
 
+// inspectRoot reads a root's digest, its list of packs and the header of its state, and adds the root to Files.roots.
 func (s *savedState) inspectRoot() (err error) {
 	s.Load, s.Offer = s.loadRoot, s.offerPacks
 	var files []snapshot.File
@@ -74,6 +75,8 @@ func (s *savedState) inspectSnapshot() {
 	})
 }
 
+// readHeader describes the source from the header of its state. The state of a custom state machine has no values to
+// offer.
 func (s *savedState) readHeader(r io.Reader) error {
 	in := bufio.NewReader(r)
 	if mark, _ := in.Peek(len(custom.Mark)); string(mark) == custom.Mark || string(mark) == custom.PartialMark {
@@ -113,7 +116,9 @@ func (s *savedState) offerSnapshotValues(ctx context.Context, holes *Holes) erro
 	return from.Err()
 }
 
-// loadRoot returns the keys. All values are holes, which the packs of all roots then fill.
+// loadRoot returns a state with the root's keys, in which all values are holes. The packs of all roots fill these
+// later. The keys are read from the packs of every root with the same digest, so another learner's pack can replace a
+// damaged one.
 func (s *savedState) loadRoot(context.Context) (*Base, error) {
 	var files []snapshot.File
 	for _, other := range s.files.roots {
@@ -135,6 +140,7 @@ func (s *savedState) loadRoot(context.Context) (*Base, error) {
 	return base, nil
 }
 
+// offerPacks fills holes from the intact values in the root's packs.
 func (s *savedState) offerPacks(ctx context.Context, holes *Holes) error {
 	for _, f := range s.packs {
 		for head, at := range s.files.packs.Values(f, holes.lacks) {

@@ -61,7 +61,8 @@ func (p *Plan) Result() string {
 	return text
 }
 
-// Warnings returns a line for each sign that the result lacks writes.
+// Warnings returns a line for each sign that the result lacks writes: a source knows of later chosen slots, journals
+// have votes that cannot be used (p.Unused is the last such slot), or the result ends at a saved state that may be old.
 func (p *Plan) Warnings(now time.Time) (lines []string) {
 	if p.LacksChosenSlots() {
 		lines = append(lines, p.Shortfall())

@@ -40,6 +40,7 @@ func (k *Keeper) save(m paxos.SaveSnapshot) ([]paxos.Message, error) {
 	return answers, k.resizeBallast()
 }
 
+// trySave makes one attempt at a save. Unless it returns an error, its only reply is a SnapshotSaved.
 func (k *Keeper) trySave(m paxos.SaveSnapshot) ([]paxos.Message, error) {
 	h := Header{m.Cluster, m.Config, m.State.Applied() - 1}
 	if h.Slot == 0 || m.Cluster.IsZero() {
@@ -99,6 +100,8 @@ func (k *Keeper) trySave(m paxos.SaveSnapshot) ([]paxos.Message, error) {
 	return []paxos.Message{k.describeKept()}, k.prune()
 }
 
+// raiseVersion passes the state's cluster version to Options.Raise, which makes it durable. That must happen before a
+// snapshot of the state is kept.
 func (k *Keeper) raiseVersion(state paxos.State) error {
 	if s, ok := state.(interface{ Version() paxos.Number }); ok && k.opts.Raise != nil {
 		return k.opts.Raise(s.Version())
@@ -111,7 +114,8 @@ func (k *Keeper) pause(written int64) error {
 	return errors.Join(k.checkRoomLeft(written), k.betweenSteps())
 }
 
-// stage writes a state to the named temporary file. If the shelf takes the state, it writes and returns a root.
+// stage writes a state to the named temporary file. If the shelf takes the state's values, the file is a root, and
+// stage also returns the shelf's Root, which the caller commits once the file has its final name.
 func (k *Keeper) stage(name string, h Header, state paxos.State) (w keptFile, root Root, err error) {
 	if k.opts.Shelf != nil {
 		if root, err = k.opts.Shelf.Stage(state, k.pause); err != nil {
@@ -150,6 +154,7 @@ func (k *Keeper) writeTemp(name string, h Header, state io.WriterTo) (fileID, er
 	return w, errors.Join(err, file.Close())
 }
 
+// writeAll writes the header and the state to an open file, syncs the file, and verifies it by reading it back.
 func (k *Keeper) writeAll(file wal.File, name string, h Header, state io.WriterTo) (fileID, error) {
 	to := &syncedFile{file: file, syncEvery: int64(k.opts.Sizes.Sync)}
 	s, err := newChunkWriter(to, h, k.opts.Sizes.Chunk)

@@ -14,13 +14,16 @@ import (
 )
 
 // The Keeper, which manages a learner's snapshots, sends and receives them in parts. A root is a snapshot that lists
-// data files (packs); these follow it in the same transfer. A refusal is a reply with the reason in Damaged.
+// data files (packs); these follow it in the same transfer, and their offsets continue where the root ends.
+// Keeper.transfer handles the data files, and is nil if this learner has none. A refusal is a PartWritten with the
+// reason in its field Damaged.
 
 // PartBytes is the maximum number of snapshot bytes in one message.
 const PartBytes = 1 << 20
 
 // readPart reads a part of a complete snapshot for another learner. If the keeper has no snapshot of the requested slot
-// (0 never matches), readPart returns the first part of its newest regular snapshot.
+// (0 never matches), readPart returns the first part of its newest regular snapshot. With m.Offer it reads from the
+// offer instead, a snapshot that was written only for another learner to fetch.
 func (k *Keeper) readPart(m paxos.ReadPart) ([]paxos.Message, error) {
 	if m.Offer {
 		return k.readOffer(m)
@@ -36,6 +39,8 @@ func (k *Keeper) readPart(m paxos.ReadPart) ([]paxos.Message, error) {
 	return []paxos.Message{paxos.PartRead{To: m.To, Part: part}}, err
 }
 
+// partFor reads the part that ask names, from the snapshot file or from the data files that follow it. The part is
+// empty if the keeper has no snapshot.
 func (k *Keeper) partFor(ask paxos.SnapshotAsk) (part paxos.SnapshotPart, err error) {
 	if len(k.kept) == 0 {
 		return part, nil
@@ -96,6 +101,8 @@ func (k *Keeper) writePart(m paxos.WritePart) ([]paxos.Message, error) {
 	return answers, err
 }
 
+// storePart writes a part, and replies with the offset of the next byte that it needs. It ignores the bytes of a part
+// that begins at another offset. After the last byte it completes the transfer.
 func (k *Keeper) storePart(m paxos.WritePart) ([]paxos.Message, error) {
 	p := m.Part
 	w := fileID{p.Slot, int64(p.Size), p.Digest}
@@ -220,6 +227,7 @@ func (i *incomingSnapshot) resume(name string, betweenSteps func() error) error 
 	return err
 }
 
+// rewriteUpTo reads the bytes from i.next up to the offset to, and writes them back, so that the next sync covers them.
 func (i *incomingSnapshot) rewriteUpTo(to int64) error {
 	b := make([]byte, to-i.next)
 	if got, err := i.file.ReadAt(b, i.next); got < len(b) {
@@ -228,6 +236,7 @@ func (i *incomingSnapshot) rewriteUpTo(to int64) error {
 	return i.write(b)
 }
 
+// write writes b at i.next, and syncs the file after every syncEvery bytes.
 func (i *incomingSnapshot) write(b []byte) error {
 	failpoint.Hit("transfer-before-write")
 	if _, err := i.file.WriteAt(b, i.next); err != nil {
@@ -300,7 +309,8 @@ func (k *Keeper) finishTransfer(m paxos.WritePart, state paxos.State) ([]paxos.M
 		paxos.PartWritten{From: m.From, Slot: m.Part.Slot, State: state}}, k.prune()
 }
 
-// verifyIncoming verifies a received file.
+// verifyIncoming checks that a received file is intact, is the snapshot that its parts announced, and belongs to this
+// cluster. It sets i.cluster and i.files.
 func (k *Keeper) verifyIncoming(i *incomingSnapshot) error {
 	name := k.path(i.name())
 	h, w, err := verify(i.file, name, k.betweenSteps)

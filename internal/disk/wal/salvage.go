@@ -55,6 +55,8 @@ func ReadDamagedSegment(file io.ReaderAt, size int64, candidates []Binding,
 	return s
 }
 
+// header decodes the header of a batch from its first sector. The checksum depends on the binding, so header tries each
+// candidate. The first one that fits becomes s.Binding, and no other is tried from then on.
 func (s *DamagedSegment) header(sector []byte, candidates []Binding) (batchHeader, bool) {
 	if s.Binding != (Binding{}) {
 		candidates = []Binding{s.Binding}
@@ -88,6 +90,8 @@ func (s *DamagedSegment) Batch(offset int64, visit func(kind byte, payload []byt
 	return defect == nil
 }
 
+// read reads size bytes at offset into b, which it grows if necessary. If the read fails, it salvages the readable
+// sectors.
 func (s *DamagedSegment) read(b []byte, offset, size int64) []byte {
 	b = slices.Grow(b, int(size))[:size]
 	if n, _ := s.file.ReadAt(b, offset); n < len(b) {

@@ -66,6 +66,7 @@ func (s *authService) AuthStatus(ctx context.Context, _ *pb.AuthStatusRequest) (
 
 func (s *authService) AuthEnable(ctx context.Context, _ *pb.AuthEnableRequest) (*pb.AuthEnableResponse, error) {
 	header, err := s.change(ctx, store.EnableUsers())
+	// The store has one failure for a missing user root and for a root without its role. etcd has an error for each.
 	if errors.Is(err, rpctypes.ErrGRPCInvalidAuthMgmt) {
 		if _, err := s.read(ctx, query.User, kv.Root); err != nil {
 			return nil, rpctypes.ErrGRPCRootUserNotExist
@@ -141,6 +142,7 @@ func (s *authService) UserGrantRole(ctx context.Context,
 func (s *authService) UserRevokeRole(ctx context.Context,
 	r *pb.AuthUserRevokeRoleRequest) (*pb.AuthUserRevokeRoleResponse, error) {
 	header, err := s.change(ctx, kv.RevokeRole{User: r.Name, Role: r.Role})
+	// The store has one failure for a permission or a role that was not granted. etcd has an error for each.
 	if errors.Is(err, rpctypes.ErrGRPCPermissionNotGranted) {
 		return nil, rpctypes.ErrGRPCRoleNotGranted
 	}

@@ -17,7 +17,8 @@ func spanOf(key, end []byte) kv.Span { return kv.FlatSpan(kv.Span{Key: string(ke
 // revisionOf converts etcd's revision. A number below 1 becomes 0, which means the current revision, or no bound.
 func revisionOf(n int64) kv.Revision { return kv.Revision(max(n, 0)) }
 
-// upperBound converts an upper bound on revisions. A negative bound becomes 1, which matches no key.
+// upperBound converts an upper bound on revisions. A negative bound becomes 1, which matches no key: the empty store
+// has the revision 1.
 func upperBound(n int64) kv.Revision {
 	if n < 0 {
 		return 1
@@ -90,7 +91,10 @@ var relations = map[pb.Compare_CompareResult]kv.Relation{
 	pb.Compare_LESS:      kv.Less,
 }
 
-// compareOf converts a condition. As in etcd, an unknown target compares as equal, and an unknown result holds.
+// compareOf converts a condition. As in etcd, an unknown target counts as equal to the operand, and a condition with an
+// unknown relation (etcd's Result) holds. The store has neither of these, and no negative numbers. So compareOf
+// replaces such a condition with one that has the same outcome: "less than 0" never holds, and "less than
+// math.MaxUint64" always does.
 func compareOf(c *pb.Compare) (kv.Compare, error) {
 	if len(c.GetKey()) == 0 {
 		return kv.Compare{}, rpctypes.ErrGRPCEmptyKey
@@ -132,7 +136,7 @@ func compareOf(c *pb.Compare) (kv.Compare, error) {
 }
 
 // txnOf converts a transaction that is nested depth levels deep. limit bounds its operations, counted as etcd counts
-// them.
+// them: the longest of its three lists counts, and a nested transaction may use what is left.
 func txnOf(r *pb.TxnRequest, depth, limit int) (*kv.Txn, error) {
 	count := max(len(r.GetCompare()), len(r.GetSuccess()), len(r.GetFailure()))
 	if count > limit || depth > kv.MaxDepth {

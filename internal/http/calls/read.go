@@ -62,6 +62,7 @@ func (s *Stream) deliver(kind wire.Kind, content []byte) error {
 	}
 	e := *found
 	s.calls.remove(found)
+	// Queued requests may be held back while many batched ones are in flight. With one fewer, they may be due.
 	if e.batch {
 		if s.batched--; s.length > 0 && !s.shouldHold() {
 			s.wakeWriter()

@@ -27,8 +27,9 @@ func (e Environment) clusterOnDisk(s *config.Settings) paxos.ClusterID {
 	return stored.Cluster
 }
 
-// withDirectories adds the cluster that the nodes' directories name to the gossip options. If the directories belong to
-// different clusters, the seeds decide.
+// withDirectories adds what the nodes' directories remember to the gossip options: their cluster, the addresses of its
+// members, and whether they were last used at another address. If the directories belong to different clusters, it adds
+// no cluster and no addresses, so the seeds decide.
 func (o Options) withDirectories(ctx context.Context, opts gossip.Options, nodes []*config.Settings) gossip.Options {
 	for _, s := range nodes {
 		if !s.HasDisk() {
@@ -113,7 +114,7 @@ func (r *instance) recordCluster() {
 	}
 }
 
-// publishCluster publishes each cluster that the role adopts, until ctx ends.
+// publishCluster passes each cluster that the role adopts to gossip, and stores it for lineage, until ctx ends.
 func (r *instance) publishCluster(ctx context.Context) {
 	for {
 		var id paxos.ClusterID
@@ -161,7 +162,8 @@ func (r *instance) whyMisplaced() string {
 		"--machines and --join", r.settings.ID, id, around.Cluster)
 }
 
-// trackCluster starts the goroutines that bind the node to its cluster, and that remember the other nodes.
+// trackCluster starts the goroutines that publish the node's cluster, and that write to its directory what it must
+// remember about the other nodes.
 func (r *instance) trackCluster(ctx context.Context, group *errgroup.Group) {
 	group.Go(func() error { r.publishCluster(ctx); return nil })
 	if r.settings.HasDisk() {

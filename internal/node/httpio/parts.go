@@ -37,8 +37,9 @@ type partWriter struct {
 	ticket     budget.Ticket                   // the request's reservation in the memory budget
 }
 
-// InParts is middleware that makes the following handlers answer in parts. The last deadline covers the bytes that
-// net/http still has to write; net/http removes it before the next request.
+// InParts is middleware that makes the following handlers answer in parts, each with its own write deadline. It also
+// gives the request its ticket in the memory budget, and discards a large unread body after the answer. The last
+// deadline covers the bytes that net/http still has to write; net/http removes it before the next request.
 func (e *Endpoint) InParts(c *gin.Context) {
 	w := &partWriter{ResponseWriter: c.Writer, control: Controller(c), endpoint: e, timeout: e.PartTimeout}
 	ctx := c.Request.Context()
@@ -46,6 +47,7 @@ func (e *Endpoint) InParts(c *gin.Context) {
 		ctx, w.cancelHead = context.WithCancel(ctx)
 		defer w.cancelHead()
 	}
+	// A connection that was accepted beyond the normal limit serves only one request.
 	if IsSurplus(c) {
 		c.Header("Connection", "close")
 	}

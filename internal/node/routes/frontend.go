@@ -14,10 +14,13 @@ import (
 type Frontend interface {
 	// Prepare is middleware that runs before every route.
 	Prepare(*gin.Context)
-	// Guards returns a class's middleware, to run before and after the check of certificates.
+	// Guards returns the middleware for the routes of a Class, which says who may use them. It runs before and after
+	// the check of certificates.
 	Guards(Class) (before, after []gin.HandlerFunc)
+	// AddRoutes adds the front end's routes, each to the group of its class.
 	AddRoutes(Groups)
-	// AnswerUnrouted may answer a request that has no route. Otherwise it returns the beginning of a hint, or "".
+	// AnswerUnrouted may answer a request that has no route. Otherwise it returns a text that the server puts before
+	// the hint in its own error, or "".
 	AnswerUnrouted(*gin.Context) (hint string, answered bool)
 
 	// ReadValue turns the body of POST /propose, in the form {"value": …}, into an idempotency key and a command.
@@ -27,6 +30,7 @@ type Frontend interface {
 	// ExportCheck is called in a learner's loop. The function that it returns refuses callers who may not see the state
 	// as it was at that moment.
 	ExportCheck() func(*gin.Context) error
+	// AddHealth adds the front end's fields to the answer of /health.
 	AddHealth(*api.Health)
 
 	// WaitForStreams waits until the users' streams have ended, and CutStreams ends them.

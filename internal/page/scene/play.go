@@ -48,7 +48,8 @@ type playback struct {
 
 	next    Step // the fields of the next step that are already known
 	preface Text // precedes the text of the next step
-	holds   holds
+	// holds tracks the proposers that the scene keeps from leading.
+	holds holds
 
 	lease   kv.LeaseID     // the lease of all keys that the scene writes
 	stopped []paxos.NodeID // the nodes that the viewer has stopped
@@ -126,6 +127,7 @@ func (p *playback) begin(s *Scene) {
 
 func (p *playback) owns(f local.Fault) bool { return f.Scene == p.name }
 
+// renewFaults extends the scene's faults and holds, until ctx ends.
 func (p *playback) renewFaults(ctx context.Context) {
 	for sleep.For(ctx, faultTTL/3) {
 		if p.Faults != nil {

@@ -31,7 +31,8 @@ const (
 	PartialMark = "sp\x01"
 )
 
-// State is a frozen state. It implements paxos.State and snapshot.Skimmed.
+// State is an immutable view of the replicated state of a user's state machine. It implements paxos.State and
+// snapshot.Skimmed.
 type State struct {
 	rsm.State
 	ownState
@@ -96,7 +97,7 @@ func (s *State) WriteTo(w io.Writer) (int64, error) {
 	return written + n, err
 }
 
-// Release implements paxos.Release.
+// Release implements paxos.Release. It frees the view that the user's Freeze has returned, if the state has one.
 func (s *State) Release() {
 	if v, ok := s.data.(*view); ok {
 		v.release()
@@ -129,7 +130,8 @@ func (s *State) SetSource(source func(read func(io.Reader) error) error) {
 	}
 }
 
-// storedData reads the bytes of a state again whose user's snapshot Skim has skipped.
+// storedData stands for a user's snapshot that Skim has skipped. It calls read with all bytes of the encoded state,
+// from the mark on.
 type storedData func(read func(io.Reader) error) error
 
 func noSource(func(io.Reader) error) error { return errors.New("the state was only skimmed") }
@@ -160,6 +162,7 @@ func ReadHeader(r io.Reader) (h rsm.Header, commands uint64, err error) {
 	return h, s.commands, err
 }
 
+// readStart reads the mark and the header of an encoded state, and stops before the table.
 func readStart(in *rsm.RecordReader) (s *State, h rsm.Header, err error) {
 	s, mark := &State{State: rsm.NewState()}, make([]byte, len(Mark))
 	if err = in.ReadFull(mark); string(mark) == Mark {

@@ -12,7 +12,7 @@ import (
 	"paxos/paxos"
 )
 
-// dialTimeout bounds each attempt to connect. It bounds the handshake separately.
+// dialTimeout bounds each attempt to connect. The TLS handshake then gets the same time again.
 const dialTimeout = time.Second
 
 // Dialer opens connections to other nodes. The zero value does so without TLS.
@@ -29,7 +29,8 @@ type Dialer struct {
 const serverName = "paxos-node"
 
 // Dial connects to a node at an address. With TLS, the node's certificate must name peer. If peer has no id, any node
-// of that role is accepted.
+// of that role is accepted. If the node does not speak TLS and the Policy does not require it, Dial connects again
+// without TLS.
 func (d Dialer) Dial(ctx context.Context, address string, peer certs.Node) (net.Conn, error) {
 	c, err := d.Connect(ctx, address)
 	if err != nil || d.Identity == nil {

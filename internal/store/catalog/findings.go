@@ -14,7 +14,8 @@ import (
 	"paxos/internal/kv"
 )
 
-// assistantsWait is how long the checker delays a first failure, so that its assistants can contradict it.
+// assistantsWait is how long the checker, the client service that runs the health checks, delays a first failure, so
+// that its assistants can contradict it (see finding).
 const assistantsWait = 2 * time.Second
 
 // finding is the latest outcome of one client service's probes of a check.
@@ -34,7 +35,8 @@ type finding struct {
 // findings are indexed by check, and then by the id of the client service.
 type findings map[checkVersion]map[string]finding
 
-// findingKey returns the key of a client service's finding. It ends with NAME/NODE/ID/MOD/INDEX/CLIENT.
+// findingKey returns the key of a client service's finding. It ends with NAME/NODE/ID/MOD/INDEX/CLIENT: the instance,
+// the revision of its definition, the index of the check in that definition, and the client service.
 func (v checkVersion) findingKey(client string) string {
 	return fmt.Sprintf("%s%s/%d/%d/%s", findingsKey, strings.TrimPrefix(v.key, servicesKey), v.mod, v.index, client)
 }
@@ -88,8 +90,9 @@ func (r *Registry) countPeers() int {
 	return r.Peers()
 }
 
-// publish brings this client service's finding up to date. It reports whether it has added the finding. If a write
-// fails, the next probe repeats it.
+// publish brings this client service's finding up to date with own, the outcome of its latest probe. An assistant
+// always publishes a finding, and the checker only while the instance does not answer. publish reports whether it has
+// added the finding. If a write fails, the next probe repeats it.
 func (j *job) publish(ctx context.Context, own outcome) (added bool) {
 	var published finding
 	j.WithTable(func(t *Table) { published = t.findings[j.version][string(j.Settings.ID)] })
@@ -110,7 +113,8 @@ func (t *checkerTerm) retract(ctx context.Context, v checkVersion) {
 	_, _ = t.write(ctx, kv.Op{Delete: &kv.Delete{Span: span}}) // if this fails, the caller retries later
 }
 
-// startSweep retracts this term's findings about checks that it no longer probes.
+// startSweep retracts, in the background, this term's findings about checks that it no longer probes. At most one sweep
+// runs at a time.
 func (t *checkerTerm) startSweep(ctx context.Context) {
 	var stale []checkVersion
 	t.WithTable(func(table *Table) {

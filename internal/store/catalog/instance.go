@@ -112,8 +112,9 @@ func (c Check) Kind() string {
 	return "ttl"
 }
 
-// Result is the state of a check. Its JSON is stored on disk. The zero value is a check without a key, which is
-// critical.
+// Result is the state of a check. Its JSON is stored on disk, in a key of its own. mod is the revision of that key. For
+// a check with a TTL, lease is the lease with which the key expires. The zero value stands for a check whose key does
+// not exist, which is critical.
 type Result struct {
 	Reported Status `json:"status"`
 	Output   string `json:"output,omitempty"`
@@ -174,7 +175,8 @@ func (i *Instance) clone() *Instance {
 	return &c
 }
 
-// setCheck adds a check, or replaces the check with the same ID. A replaced check keeps its status.
+// setCheck adds a check, or replaces the check with the same ID. A replaced check keeps its status, but needs a new
+// lease if its TTL has changed.
 func (i *Instance) setCheck(c Check) {
 	at := i.findCheck(c.ID)
 	if at < 0 {

@@ -60,6 +60,7 @@ func (m *mirror) apply(events []kv.Event) {
 	}
 }
 
+// set replaces the table with t, which may be nil, and returns the previous table.
 func (m *mirror) set(t *Table) (old *Table) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
@@ -81,7 +82,8 @@ func (r *Registry) WithTable(read func(*Table)) bool {
 	return r.mirror.table != nil
 }
 
-// Run maintains the copy of the catalog, competes to be the checker, and revokes failed dependents, until ctx ends.
+// Run maintains the copy of the catalog, competes to be the checker (the client service that runs the health checks),
+// and revokes failed dependents, until ctx ends.
 func (r *Registry) Run(ctx context.Context) {
 	var running sync.WaitGroup
 	defer running.Wait()
@@ -135,8 +137,8 @@ func (r *Registry) asCatalogUser(ctx context.Context, audited bool, do func(stor
 	return call.Err
 }
 
-// follow reads the catalog. If that is not empty, follow applies its changes until the watch fails. It returns only the
-// error of the read.
+// follow reads the whole catalog into the mirror. If the catalog is not empty, follow then applies its changes until
+// the watch fails. It returns only the error of the read.
 func (r *Registry) follow(ctx context.Context) error {
 	span, dependents := kv.Catalog.Span(kv.Prefix(Prefix)), kv.Prefix(dependentsKey)
 	return r.asCatalogUser(ctx, false, func(by store.Caller) error {
@@ -154,8 +156,8 @@ func (r *Registry) follow(ctx context.Context) error {
 	})
 }
 
-// watch returns when the login has ended, the history is compacted, or no learner answers. In each case the caller
-// reads the catalog again.
+// watch applies the changes of spans to the mirror, from a revision on. It returns when the login has ended, the
+// history is compacted, or no learner answers. In each case the caller reads the catalog again.
 func (r *Registry) watch(ctx context.Context, by store.Caller, from kv.Revision, spans ...kv.Span) {
 	set := r.Store.NewWatchSet()
 	defer set.Close()

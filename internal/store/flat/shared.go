@@ -36,6 +36,8 @@ type sharedReads struct {
 	next map[readKey]*sharedRead // has a key while a read is in flight; the value is nil if nobody waits behind it
 }
 
+// sharedRead is one query to a learner, and its answer, for all callers that have joined it. done is closed when the
+// answer or the error is set.
 type sharedRead struct {
 	ticket  budget.Ticket // reserves the answer's memory; as a context, it ends with the last caller
 	cancel  context.CancelFunc
@@ -75,8 +77,8 @@ func (s *Store) ask(ctx context.Context, by store.Caller, fresh Freshness, q *qu
 	return s.askUnshared(ctx, options, q)
 }
 
-// awaitShared waits for a shared read. Once the ticket's waiting limit has passed, it gives up, but only if
-// requests are queued for the budget.
+// awaitShared waits for a shared read. Once the caller's limit on waiting for the budget (Ticket.Patience) has passed,
+// it gives up, but only if requests are queued for the budget.
 func (s *Store) awaitShared(ctx context.Context, read *sharedRead) error {
 	var patienceTimer <-chan time.Time
 	if t := budget.TicketOf(ctx); t != nil {
@@ -136,7 +138,7 @@ func (r *sharedReads) join(key readKey, b *budget.Budget, caller string) (read *
 		ctx, cancel := context.WithCancel(context.Background())
 		read = &sharedRead{ticket: b.Ticket(ctx, caller, nil, budget.Forever), cancel: cancel,
 			done: make(chan struct{})}
-		read.ticket.Copies = func(int64) int64 { return 0 } // each caller reserves its own
+		read.ticket.Copies = func(int64) int64 { return 0 } // each caller reserves memory for its own copies
 	}
 	read.callers++
 	if r.next[key] = nil; inFlight {
@@ -145,6 +147,7 @@ func (r *sharedReads) join(key readKey, b *budget.Budget, caller string) (read *
 	return read, !inFlight
 }
 
+// leave removes a caller from a read. The last caller cancels the read, which also releases the memory of its answer.
 func (r *sharedReads) leave(key readKey, read *sharedRead) {
 	r.mu.Lock()
 	defer r.mu.Unlock()

@@ -20,7 +20,8 @@ import (
 	"paxos/paxos"
 )
 
-// EventStream writes server-sent events.
+// EventStream writes server-sent events. For a watch, one such event holds a JSON list of changes to keys (kv.Event),
+// which is written piece by piece.
 type EventStream struct {
 	to     gin.ResponseWriter
 	out    *bufio.Writer // from the first byte of an event until send; else nil
@@ -70,6 +71,7 @@ func WantsEvents(c *gin.Context) bool {
 // hours.
 var eventBuffers = sync.Pool{New: func() any { return bufio.NewWriterSize(nil, 64<<10) }}
 
+// begin borrows a buffer for the next event, unless the stream has one.
 func (s *EventStream) begin() {
 	if s.out == nil {
 		s.out = eventBuffers.Get().(*bufio.Writer)

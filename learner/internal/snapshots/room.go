@@ -48,8 +48,8 @@ func (r *Room) RecordReport(from paxos.NodeID, m paxos.StateIs, now int) {
 	r.others[from] = roomReport{now, m.Short}
 }
 
-// IsNeeded reports whether the acceptors need the learner self to truncate their logs, because too few other learners
-// of c run and have space.
+// IsNeeded reports whether the acceptors need the snapshots of the learner self before they can truncate their logs.
+// They do if fewer than c.Copies() other learners of c run and have space.
 func (r *Room) IsNeeded(self paxos.NodeID, c *paxos.Configuration, now int) bool {
 	others := 0
 	for _, id := range c.Learners {

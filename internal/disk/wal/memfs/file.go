@@ -101,7 +101,8 @@ func (c *content) evictClean() {
 	}
 }
 
-// crash keeps the version of each pending sector that pick chooses.
+// crash leaves the content as it would be after a power failure. pick chooses whether unsynced growth of the file
+// survives, and which version of each pending sector does; 0 is the durable one.
 func (c *content) crash(dir, name string, pick func(UnsyncedChange) int) {
 	grown := len(c.visible) - len(c.durable)
 	if grown > 0 && pick(UnsyncedChange{Kind: GrowthChange, N: 2, Dir: dir, Name: name, At: len(c.visible)}) == 1 {
@@ -135,7 +136,8 @@ type file struct {
 	closed bool
 }
 
-// begin counts an operation, and returns its injected fault, if any. The disk must be locked.
+// begin counts an operation of size bytes, and returns its injected fault, if any. short is how many of the bytes a
+// write must still write: all of them if there is no fault. The disk must be locked.
 func (f *file) begin(kind Kind, size int) (short int, err error) {
 	if f.closed || f.boot != f.disk.boot {
 		return 0, pathError(string(kind), f.name, fs.ErrClosed)
@@ -190,6 +192,7 @@ func (f *file) Sync() error { return f.sync(SyncOp) }
 // SyncData implements wal.File.
 func (f *file) SyncData() error { return f.sync(SyncDataOp) }
 
+// sync makes the dirty sectors durable. If it fails, they count as clean although they were not written, as on Linux.
 func (f *file) sync(kind Kind) error {
 	f.disk.mu.Lock()
 	defer f.disk.mu.Unlock()

@@ -104,6 +104,8 @@ func (s *readStream) groupFor(caller store.Caller, r wire.Read) *readGroup {
 	return g
 }
 
+// Take implements streams.Handler. It decodes one read, and adds it to a group. A read whose key is invalid is marked
+// as skipped, so that the client service repeats it over HTTP.
 func (s *readStream) Take(kind wire.Kind, content []byte) error {
 	var r wire.Read
 	var caller store.Caller
@@ -161,6 +163,7 @@ func (s *readStream) callerOf(token []byte) (store.Caller, error) {
 	return store.Caller{Identity: login.Identity}, nil
 }
 
+// Flush implements streams.Handler. It starts the lookups of the groups that Take has collected.
 func (s *readStream) Flush() {
 	for i, g := range s.groups {
 		s.groups[i] = nil
@@ -181,6 +184,7 @@ func (g *readGroup) enqueueDone() {
 // Overdue implements streams.Handler. It does nothing, because the client service times out its own reads.
 func (s *readStream) Overdue(time.Time) {}
 
+// Answer implements streams.Handler. It writes the answers of all groups whose lookups have finished.
 func (s *readStream) Answer(out *streams.Output) {
 	s.mu.Lock()
 	done := s.done
@@ -191,6 +195,7 @@ func (s *readStream) Answer(out *streams.Output) {
 	}
 }
 
+// answer loads the values of a group, writes an answer for each of its reads, and frees the group.
 func (s *readStream) answer(out *streams.Output, g *readGroup) {
 	refusal := g.Finish()
 	for i, r := range g.reads {

@@ -51,6 +51,7 @@ type pendingCommand struct {
 	lineKey  string       // the key that the line names, "" if none
 }
 
+// newCommand encodes and checks a command, but does not submit it.
 func (s *Server) newCommand(o commandJSON) (*pendingCommand, error) {
 	if given := countTrue(o.Value != nil, o.Put != nil, o.Delete != nil, o.Increment != nil,
 		o.Restore != nil); given != 1 {
@@ -97,7 +98,8 @@ type commandAnswer struct {
 	Hint    string                   `json:"hint,omitempty"`
 }
 
-// answer returns the outcome of a finished command. It calls forget if the login was refused.
+// answer returns the outcome of a finished command. If the store has refused the caller's login, answer calls forget,
+// which drops that login from the cache.
 func (s *Server) answer(c *pendingCommand, forget func()) commandAnswer {
 	a, err := s.successOf(c)
 	if err == nil {
@@ -108,6 +110,7 @@ func (s *Server) answer(c *pendingCommand, forget func()) commandAnswer {
 	return commandAnswer{Problem: c.problem(err)}
 }
 
+// successOf returns the answer to a finished command that took effect, or else the command's error.
 func (s *Server) successOf(c *pendingCommand) (commandAnswer, error) {
 	if c.err != nil {
 		return commandAnswer{}, c.err
