@@ -44,7 +44,7 @@ func (l *Learner) handlePart(from paxos.NodeID, m paxos.SnapshotPart) {
 	case !l.download.Expects(from, m):
 	case m.Slot < l.next || !l.trustsHistory(m.History) ||
 		m.Slot >= l.vouching.limitFor(m.History, l.highestSeen, l.tick):
-		l.download.Abandon() // the sender has no useful snapshot; pull will start over if needed
+		l.download.Abandon() // the sender has no useful snapshot; catching up starts another download if needed
 	case l.download.Take(m, l.tick):
 		l.send(paxos.Keeper, paxos.WritePart{From: from, Part: m, Configuration: l.known.Configuration})
 	}

@@ -16,7 +16,8 @@ type Adoption struct {
 	lastSentTick map[NodeID]int            // the tick of the last Configured to each node
 }
 
-// acceptorReport is an acceptor's survey reply about its own cluster, disk and configuration.
+// acceptorReport is an acceptor's survey reply about its own cluster, disk and configuration. member is true if the
+// disk's standing is Member.
 type acceptorReport struct {
 	cluster       ClusterID
 	disk          StoreOf
@@ -47,14 +48,15 @@ func (a *Adoption) IsVoter(from NodeID, store StoreID) bool {
 // Hear processes an acceptor's survey reply, and reports whether the configuration changed.
 //
 // A node without a configuration surveys its seeds (the acceptors in its settings) and the acceptors that gossip finds.
-// It adopts the newest configuration that max(Read, Write) disks confirm.
+// It adopts the newest reported configuration once enough of its disks confirm the cluster (see hasQuorum). During a
+// change of members, the disks of the previous configuration may confirm it instead.
 func (a *Adoption) Hear(seeds Seeds, from NodeID, cluster ClusterID, m Surveyed) bool {
 	if a.Done() {
 		return m.Configuration != nil && a.Take(cluster, m.Configuration)
 	}
 	report := acceptorReport{cluster, StoreOf{from, m.Store}, m.Standing == Member, m.Configuration}
-	// Until a configuration is in the log, a member lists only the first disks. Build the first configuration from
-	// them.
+	// Until a configuration is in the log, a member reports only the disks that formed the cluster (m.Stores). Build
+	// the first configuration from them.
 	if report.configuration == nil && report.member && hasDiskOfEach(m.Stores, seeds.Acceptors) {
 		report.configuration, report.disk.Store = First(m.Stores, seeds.Learners), StoreIn(m.Stores, from)
 	}
@@ -80,12 +82,14 @@ func (a *Adoption) Hear(seeds Seeds, from NodeID, cluster ClusterID, m Surveyed)
 	return true
 }
 
+// hasDiskOfEach reports whether stores has exactly one disk for each of the acceptors.
 func hasDiskOfEach(stores []StoreOf, acceptors []NodeID) bool {
 	return len(stores) == len(acceptors) &&
 		!slices.ContainsFunc(acceptors, func(id NodeID) bool { return StoreIn(stores, id) == 0 })
 }
 
-// hasQuorum reports whether enough disks of c, as many as the larger of its two quorums, are members of cluster.
+// hasQuorum reports whether enough disks of c, as many as the larger of its two quorums, are members of cluster. If c
+// is not from the log, a disk counts only if it has reported the same voters.
 func (a *Adoption) hasQuorum(cluster ClusterID, c *Configuration) bool {
 	return c.Count(func(d StoreOf) bool {
 		report := a.reports[d.Acceptor]
@@ -94,7 +98,8 @@ func (a *Adoption) hasQuorum(cluster ClusterID, c *Configuration) bool {
 	}) >= c.Lead()
 }
 
-// Take adopts c if it is a newer configuration of the adopted cluster, and reports whether it did.
+// Take adopts c if it is a newer configuration of the adopted cluster, and reports whether it did. If c belongs to a
+// cluster that has replaced the adopted one, Take only sets ReplacedBy.
 func (a *Adoption) Take(cluster ClusterID, c *Configuration) bool {
 	switch {
 	case !a.Done():

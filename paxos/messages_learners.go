@@ -19,7 +19,8 @@ type HighestIs struct {
 	Store    StoreID `json:"store"`
 	Life     Life    `json:"life"`
 	Slot     Slot    `json:"slot"`
-	// Bound is the configuration number of the acceptor's promise.
+	// Bound is the configuration number in the ballot that the acceptor has promised. It tells a learner whether a
+	// later configuration than its own may have chosen values.
 	Bound Number `json:"bound,omitempty"`
 	// History is the acceptor's history. Contradicts means that the acceptor has voted for a chosen value that the
 	// learner's history lacks.

@@ -36,11 +36,13 @@ type surveyReply struct {
 	tick int // when it arrived
 }
 
+// newElection returns the state of a proposer that has just started, and has no campaign due.
 func newElection(cfg Config) election {
 	return election{timeout: cfg.ElectionTicks, interval: cfg.SurveyTicks, random: paxos.Dice(cfg.Seed),
 		surveys: map[paxos.StoreOf]surveyReply{}, backoff: -1}
 }
 
+// isSurveyDue reports whether to survey the acceptors now: at the first tick of following, and then once per interval.
 func (e *election) isSurveyDue(now int) bool {
 	return (now-e.followingSince)%e.interval == 1%e.interval
 }
@@ -50,12 +52,13 @@ func (e *election) nextSurvey() paxos.Survey {
 	return paxos.Survey{Question: e.surveyNumber}
 }
 
-// isCurrent reports whether m answers one of the latest surveys, and not one from long ago or before a restart.
+// isCurrent reports whether m answers one of the latest three surveys, and not one from long ago or before a restart.
 func (e *election) isCurrent(m *paxos.Surveyed) bool {
 	return m.Question+2 >= e.surveyNumber && m.Question <= e.surveyNumber
 }
 
-// recordSurvey records the reply of a disk that may vote.
+// recordSurvey records the reply of a disk that may vote. A disk that has a history, but has heard no leader since its
+// start, belongs to an acceptor that has restarted.
 func (e *election) recordSurvey(disk paxos.StoreOf, m *paxos.Surveyed, now int) {
 	e.noteBallot(m.Promise)
 	e.acceptorRestarted = e.acceptorRestarted || m.Led.IsZero() && m.History != nil
@@ -148,7 +151,8 @@ func (e *election) isConfirmed(c *paxos.Configuration, now int) bool {
 func (e *election) cancel() { e.backoff, e.confirmingSurvey = -1, 0 }
 
 // acceptHandover reports whether to campaign for the stopping leader of ballot b. If we have seen a higher ballot, the
-// request is stale, and a campaign would only disturb the new leader.
+// request is stale, and a campaign would only disturb the new leader. A ballot whose number is more than one above the
+// highest that we have seen is refused too.
 func (e *election) acceptHandover(b paxos.Ballot) bool {
 	if b.Number < e.maxNumber || b.Number-e.maxNumber >= 2 {
 		return false
@@ -158,7 +162,8 @@ func (e *election) acceptHandover(b paxos.Ballot) bool {
 }
 
 // begin begins a campaign, and returns its ballot number. That is above all that we have seen, but at most
-// maxBallotStep above the lowest surveyed promise. It always exceeds our last number, so no ballot is used twice.
+// maxBallotStep above the lowest surveyed promise, because an acceptor refuses a larger jump. It always exceeds last,
+// the number of our previous ballot, so no ballot is used twice.
 func (e *election) begin(last paxos.Number, now int) paxos.Number {
 	next := e.maxNumber + 1
 	for disk := range e.surveys {
@@ -171,7 +176,8 @@ func (e *election) begin(last paxos.Number, now int) paxos.Number {
 	return e.maxNumber
 }
 
-// win ends a campaign that succeeded, and reports whether an acceptor had restarted before it.
+// win ends a campaign that succeeded, and reports whether an acceptor had restarted before it. The new leader then
+// proposes a no-op, which exposes old copies of disks at once (see prepare.go).
 func (e *election) win() (afterRestart bool) {
 	afterRestart, e.lostElections, e.acceptorRestarted = e.acceptorRestarted, 0, false
 	return afterRestart

@@ -100,7 +100,8 @@ func (p *Proposer) tickFinish() {
 	p.serveFinish()
 }
 
-// repeatChosen ends the phase 1 that serves a Finish, and proposes the reported values again.
+// repeatChosen ends the phase 1 that serves a Finish, and proposes the reported values again. It does nothing while the
+// phase must wait for more promises (see awaitsValue).
 func (p *Proposer) repeatChosen() {
 	if p.phase1.awaitsValue(p.lead.first) {
 		return

@@ -125,7 +125,8 @@ func (p *Proposer) sendAccepts() {
 	send()
 }
 
-// nextProposal returns the next proposal and the waiters for its commands, or false if none is due. The values that
+// nextProposal returns the next proposal and the waiters for its commands, or false if none is due. A waiter is a
+// sender that awaits the outcome of a command, and room is how many bytes flow control still allows. The values that
 // phase 1 dictated come first. Then queued commands fill new slots. Within the window a command never waits for an
 // earlier slot: client services form the batches.
 func (p *Proposer) nextProposal(room int) (_ paxos.Proposal, waiters []waiter, ok bool) {
@@ -150,7 +151,9 @@ func (p *Proposer) hasRoomInWindow() bool {
 	return p.proposals.Next < p.proposals.Chosen+paxos.Slot(p.cfg.Window)
 }
 
-// newValue returns a value for the end of the log. Its Author identifies our ballot (see paxos.History).
+// newValue returns a value for the end of the log. Its Author identifies our ballot (see paxos.History). If the value
+// has a large body, Checksums makes its digest cheaper (see paxos.Digest). Each of the two fields is set only if the
+// cluster's version has it.
 func (p *Proposer) newValue(commands []paxos.Command) paxos.Value {
 	if p.lead.author == 0 && p.hasVersion(paxos.HistoryVersion) {
 		p.lead.author = p.ballot.Author()
@@ -247,7 +250,9 @@ func (p *Proposer) handleNack(from paxos.NodeID, m paxos.Nack) {
 	}
 }
 
-// handleBelowFloor handles the refusal of a slot that is chosen and truncated.
+// handleBelowFloor handles the refusal of a slot that is chosen and truncated. That is harmless if we knew that the
+// slot was chosen, and only proposed it again for a learner. Otherwise another leader has got slots chosen that we do
+// not know of, so we step down.
 func (p *Proposer) handleBelowFloor(m paxos.Nack) {
 	var inflight *inflightSlot
 	if p.lead != nil {

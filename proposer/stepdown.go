@@ -7,7 +7,8 @@ import (
 	"paxos/paxos"
 )
 
-// shutdown is the state of a proposer after Stop or Hold.
+// shutdown is the state of a proposer after Stop or Hold. Both refuse new commands, and let a leader finish its pending
+// ones before it steps down. A Hold ends by itself, and a Stop is final.
 type shutdown struct {
 	drainTicksLeft int // the ticks left for finishing pending commands
 	successor      paxos.NodeID
@@ -103,7 +104,7 @@ func (p *Proposer) Stop(successor paxos.NodeID, ticks int) paxos.Effects {
 }
 
 // Hold keeps the proposer from leading for the given ticks, so that a person can run a round of Paxos by hand without
-// competition. As after Stop, the proposer refuses new commands, and a leader has up to moveDrainTicks to finish its
+// competition. As after Stop, the proposer refuses new commands, and a leader has up to drainTicks to finish its
 // pending commands. Calling Hold during a hold sets a new end for the hold. Hold does not undo a Stop.
 func (p *Proposer) Hold(ticks, drainTicks int) {
 	switch {
@@ -132,11 +133,13 @@ func (p *Proposer) Release() {
 	}
 }
 
-// Stopped reports whether the shutdown that Stop began is complete.
+// Stopped reports whether the proposer has ceased to lead after Stop or Hold.
 func (p *Proposer) Stopped() bool {
 	return p.stopping != nil && (p.stopping.done || p.lead == nil)
 }
 
+// tickStopping makes a stopping leader step down once its pending commands are chosen, or its time for them is over. It
+// first asks the successor, if there is one, to campaign.
 func (p *Proposer) tickStopping() {
 	if !p.stopping.tick(p.queue.len() > 0 || len(p.lead.inflight) > 0) {
 		return

@@ -48,6 +48,8 @@ func (r *Replica) ReplaceMember(ctx context.Context, oldName, newName string) er
 // memberEdit turns the current members into the wanted ones.
 type memberEdit func(*membership.Plan, *api.MemberChange) error
 
+// changeMembers applies edit to the current members, and waits until the cluster has the resulting members. names are
+// the replicas that the change concerns.
 func (r *Replica) changeMembers(ctx context.Context, edit memberEdit, names ...string) error {
 	if !r.beginCall() {
 		return fmt.Errorf("replica: change members: %w", ErrClosed)
@@ -74,8 +76,9 @@ func (r *Replica) changeMembers(ctx context.Context, edit memberEdit, names ...s
 	return fmt.Errorf("replica: change members: %w", err)
 }
 
-// fillPlan adds the members and the running nodes to a plan. It waits briefly for a cluster or a named replica that has
-// just started.
+// fillPlan adds the members and the running nodes to a plan. A cluster or a named replica that has just started may not
+// be visible yet. So for up to membership.NewcomerTimeout, fillPlan returns an error to withLearner in that case, which
+// then tries again.
 func (r *Replica) fillPlan(ctx context.Context, p *membership.Plan, names []string) error {
 	for _, name := range names {
 		if err := paxos.CheckNodeID(paxos.NodeID(name)); err != nil {
@@ -117,7 +120,8 @@ func (r *Replica) fillPlan(ctx context.Context, p *membership.Plan, names []stri
 	return err
 }
 
-// ownLearner implements membership.Cluster. It submits to no other learner, which would need an operator's certificate.
+// ownLearner implements membership.Cluster with this replica's own learner. Submitting a change to another learner
+// would need an operator's certificate.
 type ownLearner struct{ *Replica }
 
 func (o ownLearner) Membership(ctx context.Context) (api.Membership, error) {

@@ -2,8 +2,9 @@ package audit
 
 import "paxos/paxos"
 
-// An objection is a report that a rule was violated. Comments give the name of the rule in parentheses. Two proposals
-// have equal values if their fields canonical are equal.
+// An objection is a report that a rule was violated. Comments give the name of the rule in parentheses. A slot's
+// proposals form a linked list, the highest ballot first. Proposals with equal values point to the same proposal in
+// their field canonical, so comparing that field compares their values.
 
 // recordProposal returns the proposal of a value under a ballot in a slot, and creates it if it is new. A ballot must
 // have only one value in a slot (one-value-per-ballot). Once a value is chosen, all higher ballots must have that value
@@ -43,7 +44,8 @@ func (j *Judge) reportUnsafe(p *process, at paxos.Slot, prop, chosen *proposal) 
 		prop.hash(), prop.ballot, chosen.hash(), chosen.ballot)
 }
 
-// recordVote records that an acceptor has written a vote for a proposal. The votes of a quorum choose the proposal.
+// recordVote records that an acceptor has written a vote for a proposal. The votes of a write quorum of the ballot's
+// configuration choose the proposal. It ignores a repeated vote, and a disk that no configuration lists (a.bit is 0).
 func (j *Judge) recordVote(p *process, a *acceptor, at paxos.Slot, prop *proposal) {
 	if a.bit == 0 || prop.voters&a.bit != 0 {
 		return

@@ -75,7 +75,8 @@ func withCountLimit[T any](t *txnReader, read func(*codec.Reader) T) func(*codec
 	}
 }
 
-// txn reads a transaction at a depth of nesting. The outermost has depth 1.
+// txn reads a transaction at a depth of nesting. The outermost has depth 1. The numbers passed to ReadList are the
+// smallest encoded sizes of the items, in bytes.
 func (t *txnReader) txn(depth int) Txn {
 	if depth > MaxDepth {
 		t.Fail("transactions are nested too deep")
@@ -131,7 +132,7 @@ func putOp(b []byte, o Op) []byte {
 	case o.Txn != nil:
 		return putTxn(append(b, kindTxn), *o.Txn)
 	}
-	return append(b, 0) // decode refuses it
+	return append(b, 0) // an Op without content; decoding refuses the kind 0
 }
 
 func (t *txnReader) op(depth int) Op {

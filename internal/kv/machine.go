@@ -13,7 +13,9 @@ import (
 // application in this order: Decode, BeginSlot, Execute for each command, and EndSlot.
 //
 // A change is one put or deletion of one key. Compacted changes are swept (freed) gradually, some in each slot. A Flat
-// is a transaction from the etcd or Consul front end.
+// is a transaction from the etcd or Consul front end. A bundle is one command that carries several concurrent writes,
+// its parts. A plain command only puts keys, and has a fast path (plain.go). To burn an idempotency key is to make sure
+// that no command with that key is applied later.
 
 // Options tunes a machine. All learners must use the same options, or they take their snapshots at different slots. A
 // zero field selects the default.
@@ -158,6 +160,9 @@ func (m application) Execute(c *paxos.Command, at paxos.Outcome) paxos.Outcome {
 	return at
 }
 
+// executeOperation executes o, the decoded form of c. at has the command's name and position in the log, and is
+// returned with the result filled in. A command without a session comes from a learner, and has neither a user nor an
+// idempotency key.
 func (m *Machine) executeOperation(c *paxos.Command, o *operation, at paxos.Outcome) paxos.Outcome {
 	if c.Session == 0 {
 		at.Result = bytes.Clone(m.execute(at, o.other))
@@ -173,6 +178,7 @@ func (m *Machine) executeOperation(c *paxos.Command, o *operation, at paxos.Outc
 	return at
 }
 
+// EndSlot sweeps compacted changes in proportion to the slot's new changes, and decides whether the state is full.
 func (m application) EndSlot() {
 	m.sweepAfter(int(m.changes.end - m.trailEnd))
 	m.endSlotOnDisk()

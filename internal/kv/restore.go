@@ -33,6 +33,8 @@ func readMagic(mark []byte) (byte, error) {
 // byte. The error comes from r, or wraps ErrFormat.
 func Read(r io.Reader) (*View, error) { return ReadMoving(r, func(*Change) error { return nil }) }
 
+// read reads an encoded state. It leaves the records of the changes to readChanges, because each caller stores the
+// values differently.
 func read(r io.Reader, readChanges func(*loader, *rsm.RecordReader) error) (*View, error) {
 	in := rsm.NewRecordReader(r)
 	v, _, err := beginLoading(in)
@@ -124,6 +126,7 @@ type loadedStep struct {
 	step
 }
 
+// compare orders changes by revision, and then by their index within the revision.
 func (a loadedStep) compare(b loadedStep) int {
 	if a.mod != b.mod {
 		return cmp.Compare(a.mod, b.mod)
@@ -131,6 +134,7 @@ func (a loadedStep) compare(b loadedStep) int {
 	return cmp.Compare(a.sub, b.sub)
 }
 
+// readHeader reads the first record of a state, which includes the counts of all later records.
 func (v *loader) readHeader(r *codec.Reader, format byte) error {
 	h := &v.header
 	if h.Version = paxos.FirstVersion; format > firstFormat {
@@ -249,7 +253,8 @@ func (v *loader) checkAndAdd(r *codec.Reader, c *change, swept, same bool) {
 	v.addChange(r, c, swept, same)
 }
 
-// isConsistent reports whether a store can have made a change of these revisions and this version.
+// isConsistent reports whether a store can have made a change of these revisions and this version. An empty store has
+// revision 1, and each version of a key needs a revision of its own.
 func (c *change) isConsistent() bool {
 	return c.mod >= 2 && (c.deleted() || c.create != 0 && c.create <= c.mod && c.version-1 <= uint64(c.mod-c.create))
 }
@@ -262,6 +267,8 @@ func (c *change) mayPrecede(next *change) bool {
 	return next.deleted() || next.version == c.version+1
 }
 
+// addChange adds a checked change to the state. Only the next change shows whether a change is its key's current one,
+// so addChange files the previous change: in the history if c has the same key, and otherwise by endOfKey.
 func (v *loader) addChange(r *codec.Reader, c *change, swept, same bool) {
 	var old *change
 	if !same {

@@ -94,8 +94,8 @@ func (c caller) hasAccess(access Access, s Span) bool {
 }
 
 // mayUseLease returns nil if the caller may renew or revoke a lease, or attach a key to it. That needs the right to
-// write all of the lease's keys. It checks one key in each span of the caller's rights, so a lease with many keys does
-// not slow down its puts.
+// write all of the lease's keys. It checks one key in each span of the caller's rights, and then skips to the end of
+// that span, so a lease with many keys does not slow down its puts. It checks annotations one by one.
 func (c caller) mayUseLease(v *View, id LeaseID) *Failure {
 	c.flat = true // a lease is used through any API, though only front ends write its annotations
 	for at := ""; id != 0 && at != "\x00"; {
@@ -117,7 +117,8 @@ func (c caller) mayUseLease(v *View, id LeaseID) *Failure {
 	return nil
 }
 
-// checkAccess returns nil if the caller may access a span, and otherwise the failure.
+// checkAccess returns nil if the caller may access a span, and otherwise the failure. A caller whose roles are nil may
+// do everything.
 func (c caller) checkAccess(access Access, s Span) *Failure {
 	if c.roles == nil || (access&MayRead == 0 || c.hasAccess(MayRead, s)) &&
 		(access&MayWrite == 0 || c.hasAccess(MayWrite, s)) {

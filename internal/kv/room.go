@@ -11,7 +11,7 @@ type Room struct {
 	Used    int
 	History int          // the part of Used that compaction can free
 	Limit   int          // the limit; 0 if there is none
-	Learner paxos.NodeID // the learner that has stated the limit
+	Learner paxos.NodeID // the learner whose limit this is
 	Flag    string       // the flag that sets the limit
 }
 
@@ -75,8 +75,9 @@ func (m *Machine) updateFull() {
 }
 
 // staysFull frees history while the usage is over its limit, and reports whether the state is still full. It first
-// sweeps (frees) the history that is already compacted, so that this never causes a refusal. If the learners allow it,
-// it then compacts more history.
+// sweeps (frees) the history that is already compacted, so that such history never causes a refusal. It then compacts
+// more history, one revision at a time, if the learners allow that (Limit.Compacts) and if the state would fit without
+// its history. It spares the last recentHistory bytes.
 func (m *Machine) staysFull(room func() Room) bool {
 	r := room()
 	for ; r.Exceeded(m.full) && m.needsSweep(); r = room() {
@@ -98,14 +99,15 @@ func (m *Machine) staysFull(room func() Room) bool {
 	return m.overshoots(r)
 }
 
-// overshoots reports whether the state is further beyond a limit than a transaction may take it.
+// overshoots reports whether the state is further beyond a limit than a transaction may take it, which is overshoot
+// bytes. If history is compacted to make room, up to recentHistory bytes of history may come on top.
 func (v *View) overshoots(r Room) bool {
 	excess := r.Used - overshoot - r.Limit
 	return r.Limit > 0 && excess > 0 && (!v.compacts() || excess > min(r.History, recentHistory))
 }
 
-// refuseGrowth returns the failure of a command that stores something while the state is full, or nil. A transaction
-// calls it before each write, because each may copy a large value.
+// refuseGrowth returns the failure of a command that stores something while the state is full or overshoots a limit,
+// and otherwise nil. A transaction calls it before each write, because each may copy a large value.
 func (v *View) refuseGrowth() *Failure {
 	if v.full {
 		r := v.TightestRoom()

@@ -23,7 +23,8 @@ func (v *View) WriteRoot(w io.Writer) (int64, error) {
 }
 
 // ReadRoot is the inverse of WriteRoot. next must return the changes in the order of View.Changes, and then nil.
-// ReadRoot checks them as Read does, and loads no value.
+// ReadRoot checks them as Read does, and loads no value. A change that precedes the uncompacted history counts as swept
+// (see restore.go).
 func ReadRoot(r io.Reader, next func() *Change) (*View, error) {
 	return read(r, func(v *loader, in *rsm.RecordReader) error {
 		return in.Each(1, func(r *codec.Reader) {

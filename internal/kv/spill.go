@@ -45,8 +45,8 @@ func ReadSpilling(r io.Reader, spill Spill) (*View, error) {
 	})
 }
 
-// SpillUnsaved calls spill for each value that a state with its values on disk has not written there yet. It visits all
-// changes.
+// SpillUnsaved is for a state that keeps its values on disk. It calls spill for each value that is still only in
+// memory, because no snapshot has saved it yet. It visits all changes to find them.
 func (v *View) SpillUnsaved(spill Spill) error {
 	for c := range v.eachChange {
 		if c.Location() == nil {

@@ -25,21 +25,21 @@ func readUpdate(body []byte) (u update, ok bool) {
 		}
 		return true
 	}
-	if !skip(bodyVersion, opFlat, 0, 1) { // no fences, one condition
+	if !skip(bodyVersion, opFlat, 0, 1) { // no fences, and one condition
 		return u, false
 	}
 	key := r.Bytes("key")
-	if !skip(0, byte(TargetMod), byte(Equal)) { // no end of a range
+	if !skip(0, byte(TargetMod), byte(Equal)) { // the condition is on one key, not a range
 		return u, false
 	}
-	if u.mod = Revision(r.Uint("mod revision")); !skip(1) { // one operation
+	if u.mod = Revision(r.Uint("mod revision")); !skip(1) { // the Then branch has one operation
 		return u, false
 	}
 	if u.put[0], ok = readPlainPut(&r); !ok || string(u.put[0].key) != string(key) {
 		return u, false
 	}
-	if !skip(0) { // else
-		ok = skip(1, kindRange) && string(r.Bytes("key")) == string(key) && skip(0, 0, 0, 0, 0) // and nothing else
+	if !skip(0) { // the Else branch is not empty
+		ok = skip(1, kindRange) && string(r.Bytes("key")) == string(key) && skip(0, 0, 0, 0, 0) // it only reads the key
 	}
 	return u, ok && r.End(ErrFormat) == nil
 }

@@ -29,8 +29,9 @@ const (
 	maxArchiveBytes      = 256 << 20
 )
 
-// Archives holds the last report of each archive's follower. It is in memory only, and only the loop may use it. No
-// write and no truncation of a journal depends on it.
+// Archives holds the last report of each archive's follower. An archive is a continuous backup, and its follower is the
+// process that reads the log from the learners and stores it. Archives is in memory only, and only the loop may use it.
+// No write and no truncation of a journal depends on it.
 type Archives struct {
 	Learner *learner.Learner
 	reports map[string]archiveReport
@@ -63,7 +64,7 @@ func (a *Archives) Record(report api.Archive) bool {
 }
 
 // makeRoom reports whether there is room for a new archive. If the table is full and the new place works, makeRoom
-// evicts a place that never worked, or else the place that has been silent longest.
+// evicts a place that never worked, or else the place that has been silent longest, if that is at least trialSilence.
 func (a *Archives) makeRoom(report api.Archive) bool {
 	if a.reports == nil {
 		a.reports = map[string]archiveReport{}

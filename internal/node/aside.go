@@ -22,7 +22,8 @@ func BeginAnew(fsys wal.FS, dir string, id *paxos.Identity) error {
 
 // Stage saves the first state of a recovered cluster beside the learner's own files, and verifies it. Only then does it
 // write the identity with which the next start switches to that state (see wal.Switch). After an error the old files
-// are still in force, or the new ones are complete. body has the form of a backup.
+// are still in force, or the new ones are complete. body has the form of a backup, and store becomes the id of the
+// learner's disk in the new cluster.
 func (d *LearnerDisk) Stage(body io.Reader, store paxos.StoreID) (snapshot.Imported, error) {
 	if err := wal.DropNext(d.fs, d.dir); err != nil {
 		return snapshot.Imported{}, err

@@ -23,11 +23,13 @@ type ring struct {
 	chunks []atomic.Pointer[chunk]
 	head   atomic.Uint64 // chunks published
 
-	// Only the publisher uses these: the last event's number, the count of kept events, and the oldest kept chunk.
+	// Only the publisher uses these. last is the number of the last event, kept is how many events the ring holds, and
+	// tail counts the chunks that have left it.
 	last, kept, tail uint64
 }
 
-// chunk holds the events of one turn. It is immutable once published.
+// chunk holds the events of one turn of the loop; first is the number of the first event. It is immutable once
+// published.
 type chunk struct {
 	first  uint64
 	at     time.Time

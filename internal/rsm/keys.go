@@ -67,8 +67,9 @@ func (t *table) Outcome(key string) (o paxos.Outcome, known bool) {
 	return l.read(number).Outcome, true
 }
 
-// Repeat returns the outcome of a command whose key was used before. at has the command's name and position. The result
-// is the first outcome under the new name, or the verdict KeyReused if the body differs.
+// Repeat returns the outcome of a command whose key was used before; known is false for a new key. at has the command's
+// name (its session and sequence number) and its position in the log. The result is the first outcome under the new
+// name, or the verdict KeyReused if the body differs.
 func (t *table) Repeat(key string, body []byte, at paxos.Outcome) (_ paxos.Outcome, known bool) {
 	l := &t.keyed[classOf(key)]
 	number, known := l.find(key)

@@ -9,7 +9,8 @@ func (s *State) WantsMembers() bool {
 
 // ChangeMembers applies a paxos.Configure (a change of members) or a paxos.Hold (a learner's report that it has the
 // snapshot that completes a change) to the members of a cluster with the given version. It also reports whether a
-// snapshot is due.
+// snapshot is due. From paxos.MachinesVersion on, the configuration says how many such reports complete a change;
+// before that, two do.
 func ChangeMembers(m paxos.Members, command any, at paxos.Position, version paxos.Number) (paxos.Members, bool) {
 	switch c := command.(type) {
 	case paxos.Configure:

@@ -29,7 +29,8 @@ type Result struct {
 // it.
 func Run(s *Scenario, trace io.Writer) Result { return newWorld(s, trace).run() }
 
-// run runs all phases. A panic counts as a violation.
+// run runs all phases. Some worlds then put back an old copy of a machine's volume or of an acceptor's disk, which the
+// other nodes must notice. A panic counts as a violation.
 func (w *World) run() (r Result) {
 	defer func() {
 		if what := recover(); what != nil {
@@ -164,7 +165,8 @@ func (w *World) repair(h *host) {
 	if h.disk != nil {
 		h.disk.Inject(nil)
 	}
-	// A disk failure may be reported later, for example that of a segment that was prepared ahead.
+	// If the disk has failed, its process may still end of that later, for example when it uses a journal segment that
+	// was prepared ahead.
 	w.diskArmed[h.number] = w.diskFailed[h.number]
 	w.discoveryFaults = 0
 	for len(h.processes) > 1 {

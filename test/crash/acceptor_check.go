@@ -96,7 +96,8 @@ func (a *acceptorDriver) checkRecovery(disk *node.Disk, found node.Found) error 
 	return a.checkNoStrayFiles()
 }
 
-// match finds how many of a.writes reached the disk (at least acked), and how many of them were deleted with their
+// match compares what an acceptor has recovered with a.writes. It returns n, how many of the writes reached the disk,
+// which must be at least acked. truncated is how many of the first writes have since been deleted with their journal
 // segments.
 func (a *acceptorDriver) match(found node.Found, acked int) (n, truncated int, err error) {
 	why := error(nil)
@@ -163,8 +164,9 @@ type lazyError func() string
 
 func (l lazyError) Error() string { return l() }
 
-// checkTruncation returns an error unless a truncation may delete the first truncated of n writes. They must precede
-// the last floor, and hold no slot's last vote at or above that floor.
+// checkTruncation returns an error unless a truncation may delete the writes a.writes[:truncated], given that n writes
+// reached the disk. The deleted writes must precede the last FloorRecord, and must not hold the last vote of a slot at
+// or above that floor.
 func (a *acceptorDriver) checkTruncation(truncated, n int) error {
 	floor, floorIndex, lastVote := paxos.Slot(0), 0, map[paxos.Slot]int{}
 	for i, w := range a.writes[:n] {

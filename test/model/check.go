@@ -14,7 +14,8 @@ import (
 // in the tables of stateSpace. The second result of withElement reports whether an ID is missing from a set.
 
 // check returns the violation, if any, in state s after a step of the node at index. oldID is that node before the
-// step.
+// step. If the search has no learner of its own (s[learnerIndex] is 0), checkLearner stands in for it. If a planted bug
+// sets onlyChecker, only that checker's violation is returned.
 func (w *stateSpace) check(cache *roleCache, s *state, index int, oldID uint32) *failure {
 	n, old := w.nodes.get(s[index]), w.nodes.get(oldID)
 	found := n.failure
@@ -58,7 +59,8 @@ func (w *stateSpace) countVoters(s *state, vote uint32) int {
 	return n
 }
 
-// chosen returns the votes in a slot that a quorum has cast under one ballot.
+// chosen returns the votes in a slot that a quorum has cast under one ballot. Every quorum includes one of the first
+// numAcceptors-quorum+1 acceptors, so only their votes are candidates.
 func (w *stateSpace) chosen(s *state, slot paxos.Slot) (list []uint32) {
 	for i := range numAcceptors - quorum + 1 {
 		for _, v := range w.acceptor(s, i).votes {
@@ -231,8 +233,8 @@ func (w *stateSpace) checkApplied(s *state, applied []uint32) *failure {
 	return nil
 }
 
-// checkLearner delivers all votes that were ever sent to a new learner, in a few orders, and checks what it applies.
-// The result for each set of votes is cached.
+// checkLearner delivers all votes that were ever sent to a new learner, and checks what it applies. It tries each
+// rotation of the votes, forwards and backwards. The result for each set of votes is cached.
 func (w *stateSpace) checkLearner(cache *roleCache, s *state) *failure {
 	var deliveries []uint32
 	var set key

@@ -91,8 +91,8 @@ func (a *node) configuration() *paxos.Configuration {
 	return a.role.(interface{ Known() *paxos.Adoption }).Known().Configuration
 }
 
-// configurationText describes a configuration's stage. It is first in the log, has begun once the old acceptors choose
-// no more values, and is complete once they may be deleted.
+// configurationText describes how far a configuration has got. It is "in the log" at first, has begun once the old
+// acceptors choose no more values, and is complete once they may be deleted.
 func configurationText(c *paxos.Configuration) string {
 	switch {
 	case c == nil || c.At == 0:

@@ -114,8 +114,9 @@ func (t *Trial) isDuplicate(i int, reports []Testimony) bool {
 	return slices.ContainsFunc(reports, func(w Testimony) bool { return w.Votes[i] == same })
 }
 
-// judgeBallot checks that the ballot is the person's own, and has finished phase 1. An acceptor that has since
-// promised a higher ballot counts too, because it also refuses all lower ones.
+// judgeBallot checks that the ballot is the person's own, and has finished phase 1. At least one acceptor must still
+// hold exactly this promise. Any other that has since promised a higher ballot counts too, because it also refuses all
+// lower ones.
 func (t *Trial) judgeBallot(reports []Testimony) error {
 	b, needed := t.accept.Ballot, max(int(t.voters.Read), t.majority())
 	if b.Start >= HandIDs {
@@ -148,7 +149,8 @@ func (t *Trial) judgeProposal(i int, reports []Testimony) error {
 			adopted = vote.Ballot
 		}
 	}
-	// Count the promising acceptors with no vote above adopted. objector is the other one with the highest vote.
+	// Count the acceptors that have promised b and have no vote above adopted. Among those that have promised b but
+	// have such a vote, objector is the one with the highest; the error names it.
 	agreeing, objector := 0, Testimony{}
 	for _, w := range reports {
 		switch {

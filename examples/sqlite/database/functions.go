@@ -11,20 +11,22 @@ import (
 	"github.com/ncruces/go-sqlite3"
 )
 
-// dateFunctions maps each date function to the index of its time argument. If a call omits that argument, the time is
-// now.
+// dateFunctions maps each date function to the index of its time argument. If a call omits that argument, SQLite uses
+// the current time.
 var dateFunctions = map[string]int{"date": 0, "time": 0, "datetime": 0, "julianday": 0, "unixepoch": 0, "strftime": 1,
 	"timediff": 1, "current_date": 0, "current_time": 0, "current_timestamp": 0}
 
-// maxDateArgs bounds the statements that callBuiltin keeps prepared.
+// maxDateArgs bounds the arguments of a date function. callBuiltin keeps a prepared statement for each number of
+// arguments, so it also bounds those statements.
 const maxDateArgs = 100
 
 // inexactFunctions are computed by package math, whose last digits differ by processor.
 var inexactFunctions = []string{"acos", "acosh", "asin", "asinh", "atan", "atan2", "atanh", "cos", "cosh", "exp", "ln",
 	"log", "log10", "log2", "pow", "power", "sin", "sinh", "tan", "tanh"}
 
-// replaceFunctions replaces the writer's non-deterministic SQL functions with ones that return the same result at all
-// replicas, or fail. That also covers defaults and triggers, which rewriting the SQL would miss.
+// replaceFunctions replaces the non-deterministic SQL functions of the writer, the connection that applies commands,
+// with ones that return the same result at all replicas, or fail. That also covers defaults and triggers, which
+// rewriting the SQL would miss.
 func (db *DB) replaceFunctions() (err error) {
 	replace := func(name string, flags sqlite3.FunctionFlag, f func(sqlite3.Context, []sqlite3.Value) error) {
 		err = errors.Join(err, db.writer.CreateFunction(name, -1, flags|sqlite3.INNOCUOUS,
@@ -50,7 +52,7 @@ func (db *DB) replaceFunctions() (err error) {
 	}
 	for _, name := range inexactFunctions {
 		replace(name, sqlite3.DETERMINISTIC, func(c sqlite3.Context, values []sqlite3.Value) error {
-			if db.current.IsStrict { // commands of earlier releases may still use it
+			if db.current.IsStrict { // an earlier release's command is not strict (write.go)
 				return fmt.Errorf("%s() differs by processor: only a query may use it", name)
 			}
 			args := make([]any, len(values))
@@ -82,7 +84,9 @@ func (db *DB) randomBlob(c sqlite3.Context, args []sqlite3.Value) error {
 	return nil
 }
 
-// date calls SQLite's own function, with the database's time in place of the host's.
+// date calls SQLite's own function, with the database's time in place of the host's. It first spells out "now" wherever
+// SQLite would imply it: for a missing time argument, and for "subsec" or "subsecond" in its place. It then replaces
+// each "now" with the database's time.
 func (db *DB) date(c sqlite3.Context, name string, values []sqlite3.Value) (err error) {
 	args, bytesLeft := make([]any, len(values)), maxValueBytes
 	for i, v := range values {

@@ -25,7 +25,8 @@ const (
 	stepsPerCheck = 1000
 )
 
-// stepBudget is a context that ends after a number of checks. Each row of a result costs a check too.
+// stepBudget is a context that ends after a number of checks, which are calls of Err. Each row of a result costs a
+// check too.
 type stepBudget struct {
 	context.Context
 	checks int
@@ -38,13 +39,15 @@ func (b *stepBudget) Err() error {
 	return nil
 }
 
-// effects records what one statement does, while the writer prepares and executes it.
+// effects records what one statement does, while the writer (the connection that applies commands) prepares and
+// executes it. A shadow is an empty copy of a table, in which SQLite's own date functions reveal whether an index or a
+// constraint depends on the current time (shadow.go).
 type effects struct {
 	definedTable string // it creates or alters this table, or creates an index on it
 	droppedTable string
 	buildsIndex  bool
 	readsClock   bool
-	checksRows   bool               // new rows must be tried in empty copies of their tables (shadow.go)
+	checksRows   bool               // new rows must be tried in the shadows of their tables
 	shadows      map[string]*shadow // by table; nil for a table that needs none
 	err          error              // of checkRow, which cannot return it
 }
@@ -80,15 +83,17 @@ func (db *DB) authorize(action sqlite3.AuthorizerActionCode, name, value, schema
 	return db.writer.authorize(action, name, value, schema, inner)
 }
 
-// noteRowid notices a write of the largest rowid. After that rowid, SQLite would pick rowids at random.
+// noteRowid records that the command has written the largest possible rowid. After that rowid, SQLite would pick rowids
+// at random.
 func (db *DB) noteRowid(op sqlite3.AuthorizerActionCode, _, _ string, rowid int64) {
 	if rowid == math.MaxInt64 && op != sqlite3.AUTH_DELETE {
 		db.current.usedMaxRowid = true
 	}
 }
 
-// noteClockRead is called when a function reads the clock. CURRENT_TIMESTAMP and similar keywords need no check of
-// rows, because SQLite refuses them in an index when it is created.
+// noteClockRead is called when a function reads the clock. In a strict command, it has checkRow try the statement's new
+// rows, because the call may come from an index. CURRENT_TIMESTAMP and similar keywords need no check of rows, because
+// SQLite refuses them in an index when it is created.
 func (db *DB) noteClockRead(function string) {
 	db.effects.readsClock = true
 	if db.current.IsStrict && !strings.HasPrefix(function, "current_") {
@@ -176,7 +181,8 @@ func nullEmptyBlobs(rows [][]any) {
 	}
 }
 
-// checkRow is called before a row changes, in a statement that drops a table or has read the clock.
+// checkRow is called before a row changes, in a statement that drops a table or has read the clock. It records an error
+// in db.effects if the drop would change another table, or if the table's shadow refuses the new row.
 func (db *DB) checkRow(row sqlite3.PreUpdateData) {
 	e := &db.effects
 	switch {

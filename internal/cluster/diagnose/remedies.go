@@ -11,7 +11,8 @@ import (
 	"paxos/paxos"
 )
 
-// Platform describes how the nodes are run. With the zero value, no remedy has a command that starts a node.
+// Platform describes how the nodes are run, so that a remedy can name the right command. A remedy is a command or a
+// piece of advice that paxosctl explain prints. With the zero Platform, no remedy has a command that starts a node.
 type Platform struct {
 	// State returns why a node's process does not run, or "".
 	State func(paxos.NodeID) string
@@ -22,7 +23,8 @@ type Platform struct {
 	// caller is assumed to use any client service.
 	Endpoints []string
 
-	// Local is set for a cluster on this host. It requires State and Restart.
+	// Local is set for a cluster on this host. It requires State, and Restart, which returns the command that restarts
+	// nodes.
 	Local   bool
 	Restart func([]paxos.NodeID) string
 	Heal    string // the command that repairs simulated network cuts
@@ -33,7 +35,8 @@ type Platform struct {
 	LostClaim func(state string) bool
 }
 
-// suggestRemedies lists remedies, the most urgent first.
+// suggestRemedies lists remedies, the most urgent first. e.formation has a sentence only if the cluster may not exist:
+// it is not initialised, or its acceptors have lost their disks.
 func (e *Explanation) suggestRemedies() {
 	defer e.suggestTLS() // last, because some remedies are given only if there is no other
 	e.suggestInspection()
@@ -168,7 +171,7 @@ func (e *Explanation) suggestForLearners() {
 	}
 }
 
-// silentMembers returns the nodes that do not answer, except those that are not members.
+// silentMembers returns the members that do not answer.
 func silentMembers(list []Node) (found []Node) {
 	return slices.DeleteFunc(slices.Clone(list), func(x Node) bool { return x.Health != nil || x.nonMember })
 }

@@ -69,7 +69,8 @@ func (c *Cluster) baseURL(n Node) string {
 	return "http://" + n.Address
 }
 
-// NewHTTPClient returns a client for one request. With TLS, it loads the operator's current certificate.
+// NewHTTPClient returns a client for one request. With TLS, it loads the operator's current certificate. After connect,
+// it returns the client that holds the open connections instead.
 func (c *Cluster) NewHTTPClient() (*http.Client, error) {
 	if c.keepAlive != nil {
 		return c.keepAlive, nil
@@ -94,7 +95,8 @@ func (c *Cluster) URL(n Node) string {
 	return n.Address
 }
 
-// Make creates the files that are missing.
+// Make creates whichever of these are missing: the authority, the gossip key, and the certificates of the nodes and of
+// the operator.
 func (d Secrets) Make(nodes []Node) error {
 	if d.CheckMissing("ca") == nil {
 		if _, err := d.Init(certs.DefaultCluster, authorityValid); err != nil {

@@ -90,7 +90,8 @@ func (b *backupCmd) lowerPriority() {
 }
 
 // backUpEncrypted is backUp for a destination that does not encrypt by itself. It encrypts to the recipients, if there
-// are any. open starts or restarts the output.
+// are any. open returns the output, and is called again if the copy starts over. isStream is true for an output that
+// cannot start over, such as standard output.
 func (b *backupCmd) backUpEncrypted(ctx context.Context, p *cli.Cluster, isStream bool,
 	open func(snapshot.Header) (io.Writer, error)) (Summary, error) {
 	var plain io.WriteCloser
@@ -127,6 +128,7 @@ func (b *backupCmd) toOutput(cmd *cobra.Command) error {
 	})
 }
 
+// toFile writes the backup to a file, and prints its summary.
 func (b *backupCmd) toFile(cmd *cobra.Command, path string) error {
 	file, err := CreateFile(path, b.overwrite)
 	if err != nil {
@@ -169,7 +171,7 @@ type Summary struct {
 	Sessions  int             `json:"sessions"`
 	// Commands is set only for a program's own state machine: how many it has applied.
 	Commands *paxos.Number `json:"commands,omitempty"`
-	// IdempotencyKeys counts the remembered keys.
+	// IdempotencyKeys counts the idempotency keys that the state remembers.
 	IdempotencyKeys int          `json:"idempotency_keys"`
 	Bytes           paxos.Number `json:"bytes"`
 	// Digest is the SHA-256 of the file's content, which is also stored at its end.

@@ -17,15 +17,17 @@ import (
 	"paxos/paxos"
 )
 
+// discoverEvery is the interval at which the learners' addresses are looked up again. The other two constants bound the
+// timeout of readPage.
 const (
 	discoverEvery  = 10 * time.Second
 	minPageTimeout = 2 * time.Second
 	maxPageTimeout = time.Minute
 )
 
-// learnerPool implements archive.Cluster: it reads the log for the follower, and reports the archive's progress to the
-// learners. It asks the learners in turn, so that a learner that is cut off or behind delays the archive by only one
-// poll.
+// learnerPool implements archive.Cluster: it reads the log for the follower, the part of backup --follow that writes
+// the archive, and reports the archive's progress to the learners. It asks the learners in turn, so that a learner that
+// is cut off or behind delays the archive by only one poll.
 type learnerPool struct {
 	*followCmd
 	cluster *cli.Cluster
@@ -77,8 +79,9 @@ func (p *learnerPool) failure(address string) error {
 	return err
 }
 
-// ReadLog implements archive.Cluster. After one learner has reported the slot as truncated, an empty page counts only
-// from a learner that is up to date.
+// ReadLog implements archive.Cluster. It returns the first usable page that a learner has from the slot from on. Once
+// one learner has reported that slot as truncated, an empty page counts only if its learner is up to date: a learner
+// that is behind would hide the truncation. If no learner has a usable page then, ReadLog returns archive.ErrTruncated.
 func (p *learnerPool) ReadLog(ctx context.Context, from paxos.Slot) (client.LogPage, error) {
 	p.reading <- struct{}{}
 	defer func() { <-p.reading }()

@@ -83,8 +83,8 @@ func (l *loader) loadBackup(ctx context.Context, args []string) (*loadedBackup, 
 	return l.loadSources(ctx, args)
 }
 
-// placeWithoutArchive returns the only source if it is a place that has separate backups and no archive, and whose
-// newest backup can be loaded directly. Otherwise it returns nil.
+// placeWithoutArchive returns the only source if it is a place that has separate backups and no archive, and if these
+// backups must be read as a stream (see needsLoading). Otherwise it returns nil.
 func (l *loader) placeWithoutArchive(ctx context.Context, args []string) (*openPlace, error) {
 	a := l.places[args[0]]
 	if a == nil || len(args) > 1 {
@@ -110,6 +110,8 @@ func (l *loader) loadNamed(ctx context.Context, name string) (*loadedBackup, err
 	return b, err
 }
 
+// loadOpened loads an opened backup. Its first bytes tell whether it is a snapshot of etcd, the state of a program's
+// own state machine, or a state of the store.
 func (l *loader) loadOpened(ctx context.Context, name string, from source) (*loadedBackup, error) {
 	stream, isEtcd, err := from.peek(name)
 	if err != nil {
@@ -181,7 +183,8 @@ func (b *loadedBackup) applyValuesFlag(pr *cli.Printer, values string) {
 	}
 }
 
-// isLarge reports whether learners with --values auto would move the values to disk, whatever their memory is.
+// isLarge reports whether learners with --values auto would move the values to disk, whatever their memory is. The
+// thresholds are those of kv.View.ShouldMoveValues.
 func isLarge(view *kv.View) bool {
 	const minBytes, minAverage = 256 << 20, 128
 	var bytes, changes int64

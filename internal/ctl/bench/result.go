@@ -12,6 +12,8 @@ import (
 	"paxos/internal/base/quantile"
 )
 
+// These bound the keys that are read back after a run, the lost values that are listed, and the runes shown of each
+// value.
 const (
 	maxReadBack   = 1000
 	maxLostShown  = 20
@@ -37,6 +39,8 @@ func (t *tally) setWindow(from, until time.Time) {
 	t.from, t.until = from, until
 }
 
+// add records one operation that transferred size bytes. An operation that ends during the warm-up, before t.from,
+// counts only for the progress line.
 func (t *tally) add(begun, ended time.Time, size int, err error) {
 	t.Lock()
 	defer t.Unlock()

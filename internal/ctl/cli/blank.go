@@ -18,9 +18,9 @@ const (
 	blankTimeout = time.Second
 )
 
-// failedAsBlank reports whether err, a lack of a quorum or of a learner, is caused by a blank cluster. The error can
-// name a learner even then, because a busy learner may answer too late. On Kubernetes failedAsBlank reports false,
-// because the port-forwards are closed by now.
+// failedAsBlank reports whether a command has failed with err because the cluster is blank. It asks the nodes only if
+// err is a lack of a quorum or of a learner. A blank cluster can cause the latter too, because a busy learner may
+// answer too late. On Kubernetes failedAsBlank reports false, because the port-forwards are closed by now.
 func (env *Env) failedAsBlank(ctx context.Context, err error) bool {
 	p := env.Cluster
 	if p == nil || p.Kube != nil || ExitCode(err) != exit.Unavailable || !LacksQuorum(err) && !lacksLearner(err) {

@@ -25,7 +25,9 @@ func (env *Env) tlsFlags(cmd *cobra.Command) {
 	}
 }
 
-// tlsFor returns the TLS files, and whether flags, environment, local cluster or an https:// endpoint ask for TLS.
+// tlsFor returns the TLS files for a cluster, and whether to use TLS. The flags, the environment, a local cluster or an
+// https:// endpoint may ask for TLS. given are the endpoints that the user has named, and isSavedLocal is true for a
+// local cluster that was found by its saved options. tlsFor also renews an operator's certificate that is near its end.
 func (env *Env) tlsFor(p *Cluster, isSavedLocal bool, given endpoints) (files client.TLSFiles, secure bool, err error) {
 	var none, defaults client.TLSFiles
 	countScheme := func(name string) (n int) {
@@ -43,7 +45,7 @@ func (env *Env) tlsFor(p *Cluster, isSavedLocal bool, given endpoints) (files cl
 			"and --tls-key", given.source)
 	case plain:
 		return none, false, nil
-	case isSavedLocal: // the variables are for another cluster
+	case isSavedLocal: // any $PAXOS_TLS_* variables are meant for another cluster
 		defaults, _ = p.Local.TLS()
 	default:
 		defaults = client.TLSFiles{Authorities: fileOf("tls-ca", ""), Certificate: fileOf("tls-cert", ""),

@@ -24,7 +24,9 @@ const killPause = 5 * time.Millisecond
 // kills the program's processes when the lease's deadline passes. The process must then call Main.
 func IsGuard(args []string) bool { return len(args) == 2 && strings.HasPrefix(args[1], socketFlag) }
 
-// Main runs the guard's process, and returns its exit code.
+// Main runs the guard's process, and returns its exit code. The guard reads requests from a socket that it has
+// inherited from paxosctl. The first names the program; later ones extend the deadline, or end the program. At the end
+// the guard writes one Report to the socket.
 func Main(args []string) int {
 	// Catch these signals, because only paxosctl decides when the program ends. Ignoring them would not do: the program
 	// would inherit that.
@@ -105,7 +107,8 @@ func startProcessTree(first request) (*processTree, error) {
 	return tree, nil
 }
 
-// reap waits for all children, including the orphans that the guard adopts.
+// reap waits for all children, including the orphans that the guard adopts. It sends the program's exit status to
+// tree.status, as 128 plus the signal's number if a signal ended it, and closes tree.empty when no process is left.
 func (tree *processTree) reap() {
 	defer close(tree.empty)
 	for isRunning := true; ; {
@@ -125,8 +128,8 @@ func (tree *processTree) reap() {
 	}
 }
 
-// supervise returns when the process tree has ended, or must be killed. Processes that outlive the program by linger
-// get SIGTERM, and then have Grace to end.
+// supervise returns when the process tree has ended, or must be killed: because the deadline has passed, or paxosctl
+// has asked for it or is gone. Processes that outlive the program by linger get SIGTERM, and then have Grace to end.
 func (tree *processTree) supervise(deadline time.Duration, requests <-chan request) (r Report) {
 	expiry := time.NewTimer(deadline - monotonicNow())
 	var lingerOver, graceOver <-chan time.Time

@@ -19,11 +19,13 @@ const (
 	shownRunes   = 64   // the most runes of a sent value that are shown
 )
 
+// response is an outcome that a learner has reported, with a description of the command's value.
 type response struct {
 	client.Response
 	Value string `json:"value,omitempty"`
 }
 
+// Responses returns the command "paxosctl responses".
 func Responses(env *cli.Env) *cobra.Command {
 	var limit int
 	cmd := &cobra.Command{
@@ -60,8 +62,10 @@ func Responses(env *cli.Env) *cobra.Command {
 	return cmd
 }
 
-// withValues adds the values that can be found. A label describes only the first command of its slot, so the other
-// sent values are read from the log.
+// withValues adds to each report a description of its command, if one can be found. It first looks for a label, the
+// short description that an acceptor makes of a vote. A label describes only the first command of its slot. So if a
+// slot has several commands, or no label, withValues looks in the log for a value that was sent to the command's
+// position.
 func withValues(ctx context.Context, env *cli.Env, p *cli.Cluster, reports []client.Response) ([]response, error) {
 	list := make([]response, len(reports))
 	if len(reports) == 0 {

@@ -24,6 +24,7 @@ type base64Detector struct {
 // readers ignore the space, and jq never writes one.
 const textMark = " "
 
+// add records the evidence of one entry. A single value that is not base64 settles that the file is plain text.
 func (s *base64Detector) add(e *Entry) {
 	if s.plainValue {
 		return

@@ -18,6 +18,7 @@ import (
 	"paxos/internal/ctl/cli"
 )
 
+// Txn returns the command "paxosctl txn".
 func Txn(env *cli.Env) *cobra.Command {
 	var flags writeFlags
 	cmd := &cobra.Command{
@@ -119,6 +120,7 @@ func readTxnParts(in io.Reader, begin func(part int)) (parts [3][]string, err er
 	return parts, nil
 }
 
+// parseTxn converts a transaction in the text form (txnForm) to the JSON of POST /txn.
 func parseTxn(in io.Reader, begin func(part int)) (json.RawMessage, error) {
 	parts, err := readTxnParts(in, begin)
 	if err != nil {
@@ -155,6 +157,8 @@ func printTxn(env *cli.Env, w client.Written) error {
 	})
 }
 
+// responseRows prints the answers of a transaction's operations. They are numbered 1., 2. and so on; indent is the
+// number of the enclosing operation of a nested transaction.
 func responseRows(row func(...any), answers []client.OpAnswer, indent string) {
 	for i, r := range answers {
 		at := fmt.Sprintf("%s%d.", indent, i+1)

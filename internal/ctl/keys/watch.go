@@ -45,6 +45,7 @@ type streamState struct {
 // noteAfter is how long a watch waits silently for its stream.
 const noteAfter = time.Second
 
+// Watch returns the command "paxosctl watch".
 func Watch(env *cli.Env) *cobra.Command {
 	w := &watcher{Env: env}
 	cmd := &cobra.Command{
@@ -186,6 +187,7 @@ func (w *watcher) checkStreamOpened(p *cli.Cluster) error {
 		Err: fmt.Errorf("nothing was watched: %s", sentence)}).Because(w.lastErr)
 }
 
+// follow watches span until ctx ends or --limit is reached. It prints each change, or runs program for it.
 func (w *watcher) follow(ctx context.Context, p *cli.Cluster, span client.KeySpan, program []string) error {
 	defer time.AfterFunc(noteAfter, func() { w.noteWaiting(p) }).Stop()
 	seen := 0

@@ -14,8 +14,8 @@ import (
 	"paxos/paxos"
 )
 
-// An archive is a set of files in a place: a directory or a bucket. A follower writes them. The file names are the only
-// index, and this file parses and sorts them.
+// An archive is a set of files in a place: a directory or a bucket. A follower (paxosctl backup --follow) writes them.
+// The file names are the only index, and this file parses and sorts them.
 
 const (
 	namePrefix = "paxos-archive-"

@@ -12,8 +12,8 @@ import (
 // form timelines. Each timeline is one continuous log, encrypted to one set of age keys. A fork means that the
 // cluster's log contradicts a timeline, because the cluster has lost writes.
 
-// resume returns a segmenter that continues the archive from the cluster's log. It starts a new timeline unless an
-// existing one has this follower's keys and matches the cluster's history.
+// resume returns a segmenter, which cuts the cluster's log into segments, at the point where the archive continues. It
+// starts a new timeline unless an existing one has this follower's keys and matches the cluster's history.
 func (s *followRun) resume(ctx context.Context) (*segmenter, error) {
 	all, err := List(ctx, s.Place)
 	if err != nil {
@@ -53,8 +53,12 @@ func (s *followRun) resume(ctx context.Context) (*segmenter, error) {
 // longer timeline with other keys.
 const recentTimelineAge = 10 * time.Minute
 
-// findLast returns the last intact segment of the longest timeline that the cluster's log continues, or nil. It prefers
-// a recent timeline with the follower's keys. hasForked reports whether the log contradicts a timeline.
+// findLast returns the last intact segment of the longest timeline that the cluster's log continues, or nil. end is the
+// page at the end of that log. findLast prefers a recent timeline with the follower's keys. hasForked reports whether
+// the log contradicts a timeline.
+//
+// A follower without keys must not continue an encrypted archive in plain text, so it gets ErrWasEncrypted unless Anew
+// is set.
 func (s *followRun) findLast(ctx context.Context, c Catalog, end timedPage) (last *Segment, hasForked bool, _ error) {
 	isEncrypted := false
 	for _, files := range c.timelines() {
@@ -85,7 +89,8 @@ func (s *followRun) findLast(ctx context.Context, c Catalog, end timedPage) (las
 	return last, hasForked, nil
 }
 
-// checkContinues returns errForked unless the cluster's log continues a segment.
+// checkContinues returns errForked unless the cluster's log continues the segment last. It compares the segment with
+// the page that follows it, if that is not truncated, and with end, the page at the end of the log.
 func (s *followRun) checkContinues(ctx context.Context, last *Segment, end timedPage) error {
 	page, err := s.cluster.ReadLog(ctx, last.Last+1)
 	if err != nil && !errors.Is(err, ErrTruncated) { // readLog handles truncated slots later

@@ -71,7 +71,8 @@ func (r *reader) readChange(key, value []byte) error {
 	if err := proto.Unmarshal(value, &k); err != nil {
 		return err
 	}
-	// etcdctl migrate leaves gaps: it writes each key of the v2 API at its old index, with version 1.
+	// In a file without a checksum, a gap between revisions may mean lost changes. But etcdctl migrate leaves gaps too:
+	// it writes each key of the v2 API at its old index, with version 1.
 	if revision > r.revision+1 {
 		if r.gaps++; k.Version != 1 && !r.hasChecksum() {
 			return fmt.Errorf("revision %d is missing before it", r.revision+1)

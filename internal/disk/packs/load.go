@@ -39,6 +39,8 @@ func (r *loadedRoot) Abort() error {
 	return nil
 }
 
+// loadRoot opens the packs in files, merges their kept changes in order, and builds the state from these and from body.
+// It checks the result against the sum of checksums with which body begins.
 func (s *Shelf) loadRoot(files []snapshot.File, body io.Reader) (_ *loadedRoot, err error) {
 	l, err := s.newLoader()
 	if err != nil {
@@ -71,7 +73,8 @@ func (s *Shelf) loadRoot(files []snapshot.File, body io.Reader) (_ *loadedRoot, 
 	return &loadedRoot{r, l}, nil
 }
 
-// Check implements snapshot.Shelf. It skips the packs of the newest root, unless they are marked as damaged.
+// Check implements snapshot.Shelf. It verifies that the packs in files can be loaded, and skips those of the newest
+// root unless they are marked as damaged. It records the packs that the newest root does not use as retired.
 func (s *Shelf) Check(files []snapshot.File) error {
 	l, err := s.newLoader()
 	if err != nil {
@@ -186,6 +189,7 @@ func (l *loader) open(p *pack) error {
 	return nil
 }
 
+// decodeHeads fills p.changes from the pack's heads. The entry of a dead change stays nil.
 func (p *pack) decodeHeads(heads []byte, kept bitset) error {
 	r, offset := codec.NewReader(heads), int64(0)
 	p.changes = make([]*kv.Change, p.count)

@@ -32,8 +32,9 @@ type root struct {
 	walked bool // a walk over all of view has confirmed the plan
 }
 
-// LearnersWithoutTwins is the smallest number of learners with which packs need no twins. Smaller clusters need them,
-// because a learner's two roots share their packs, so the older root is not a second copy.
+// LearnersWithoutTwins is the smallest number of learners with which packs need no twins. A twin is a second copy of a
+// pack on the same disk. Smaller clusters need twins, because a learner's two roots share their packs, so the older
+// root is not a second copy.
 const LearnersWithoutTwins = 3
 
 // Copies returns how many copies of each pack a learner keeps. During a change of members, the smaller set of learners
@@ -52,7 +53,9 @@ func Copies(members paxos.Members) int {
 // because they would only displace values that are in use.
 const bulkRate = 8 << 20
 
-// Stage implements snapshot.Shelf.
+// Stage implements snapshot.Shelf. It writes the state's unsaved changes to new packs, and collects old packs with at
+// most half of the room that is then left. It returns nil if the state keeps its values in memory, and so needs no
+// root.
 func (s *Shelf) Stage(state paxos.State, pause snapshot.Pause) (snapshot.Root, error) {
 	view, ok := state.(*kv.View)
 	if !ok || !view.OnDisk() {
@@ -81,7 +84,8 @@ func (s *Shelf) Stage(state paxos.State, pause snapshot.Pause) (snapshot.Root, e
 	return r, nil
 }
 
-// write writes each list of changes into new packs, and makes all packs of the root durable.
+// write writes each list of changes into new packs, and makes all packs of the root durable. That includes their twins,
+// and the marker files by which the next start knows of damaged packs.
 func (r *root) write(lists ...[]*kv.Change) error {
 	for _, list := range lists {
 		for _, c := range list {
@@ -116,8 +120,8 @@ func (r *root) write(lists ...[]*kv.Change) error {
 	return opts.FS.SyncDir(opts.Dir)
 }
 
-// add writes a change to a new pack. If its value cannot be repaired, the change stays in its old pack: the disk may
-// have failed only briefly, and an operator may still be able to use the damaged bytes.
+// add writes a change to a new pack. If its value is damaged and cannot be repaired, the change stays in its old pack:
+// the disk may have failed only briefly, and an operator may still be able to use the damaged bytes.
 func (r *root) add(c *kv.Change) error {
 	value, missing := c.Read()
 	if owner, index := r.batch.shelf.packOf(c); missing != nil && owner != nil {
@@ -167,6 +171,7 @@ func (s *Shelf) checkRoom(packs []*pack) error {
 
 func (r *root) State() paxos.State { return r.view }
 
+// Files lists the root's packs. The note of each has the pack's layout, and says which of its changes are kept.
 func (r *root) Files() (files []snapshot.File) {
 	for _, p := range r.packs() {
 		files = append(files,
@@ -175,6 +180,7 @@ func (r *root) Files() (files []snapshot.File) {
 	return files
 }
 
+// WriteTo writes the root's body: the sum of the checksums of all changes, and then the state without its changes.
 func (r *root) WriteTo(w io.Writer) (int64, error) {
 	sum, err := w.Write(binary.LittleEndian.AppendUint64(nil, r.sum))
 	rest, rootErr := r.view.WriteRoot(w)
@@ -209,7 +215,8 @@ func (r *root) Commit() {
 	s.updateStats()
 }
 
-// forgetDead drops the changes whose bits were cleared.
+// forgetDead drops the changes that have died since the last save. before and now have a bit for each change of the
+// pack, which is set if the change is kept.
 func (p *pack) forgetDead(before, now bitset) {
 	for at := range now {
 		for i := 8 * at; before[at] != now[at] && i < min(8*at+8, p.count); i++ {

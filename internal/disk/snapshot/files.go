@@ -50,7 +50,8 @@ func (k *Keeper) readFiles(files []File, offset int64) ([]byte, error) {
 	return nil, nil
 }
 
-// listFiles returns the files that a verified root names, or nil if the incoming file is a snapshot.
+// listFiles returns the data files that the incoming file lists, if that is a root. It returns nil for an ordinary
+// snapshot. The incoming file must be complete and verified.
 func (k *Keeper) listFiles(i *incomingSnapshot) (*incomingFiles, error) {
 	if k.transfer == nil {
 		return nil, nil
@@ -70,7 +71,8 @@ func (k *Keeper) listFiles(i *incomingSnapshot) (*incomingFiles, error) {
 	return &incomingFiles{list: info.files, start: i.size}, nil
 }
 
-// storeFilePart stores a part if it is the next one, and asks for the first byte that is still missing.
+// storeFilePart stores a part if it is the next one, and asks for the first byte that is still missing. The first call
+// stores nothing, and only admits the transfer. When no byte is missing, storeFilePart completes the transfer.
 func (k *Keeper) storeFilePart(m paxos.WritePart) ([]paxos.Message, error) {
 	files, b := k.incoming.files, m.Part.Bytes
 	if !files.admitted {

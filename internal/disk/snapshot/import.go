@@ -27,7 +27,8 @@ type Importer interface {
 	RemoveStrays() error
 }
 
-// ImportMode says what Import may do to the disk.
+// ImportMode says what Import may do to the disk. With ToSave it writes the values of a large state to data files,
+// which the state's first save adopts.
 type ImportMode int
 
 // The modes of Import.

@@ -43,11 +43,12 @@ func (e *encoder) number(field protowire.Number, n uint64) {
 	}
 }
 
-// length begins a field of n bytes.
+// length writes the tag and the length of a field of n bytes. The caller writes the bytes.
 func (e *encoder) length(field protowire.Number, n int) {
 	e.tagged(protowire.EncodeTag(field, protowire.BytesType), uint64(n))
 }
 
+// tagged writes a field's tag, and then n as a varint.
 func (e *encoder) tagged(tag, n uint64) {
 	if e.counting {
 		e.size += 1 + protowire.SizeVarint(n)
@@ -57,6 +58,7 @@ func (e *encoder) tagged(tag, n uint64) {
 	}
 }
 
+// raw counts the bytes of s. Unless e only counts, it appends those that are not skipped and fit into e.b.
 func (e *encoder) raw(s string) {
 	if e.size += len(s); !e.counting {
 		skipped := min(e.skip, len(s))
@@ -81,6 +83,7 @@ func (e *encoder) keyValueFields(k *kv.KeyValue) {
 	e.number(leaseField, uint64(k.Lease))
 }
 
+// keyValue writes k as a nested message. It first counts the message's bytes, because the length precedes them.
 func (e *encoder) keyValue(field protowire.Number, k *kv.KeyValue) {
 	size := encoder{counting: true}
 	size.keyValueFields(k)
@@ -107,6 +110,7 @@ func eventSize(event *kv.Event, prev bool) int {
 // framingBytes bounds the bytes of the tag and length before an event.
 const framingBytes = 6
 
+// header writes a pb.ResponseHeader, whose fields have the numbers 1 to 4.
 func (e *encoder) header(h *headerFields) {
 	size := encoder{counting: true}
 	for i, n := range h {

@@ -23,6 +23,8 @@ import (
 	"paxos/internal/security/certs"
 )
 
+// newHTTPHandler returns the handler of etcd's routes other than gRPC: the JSON gateway, the metrics, the health checks
+// and the version.
 func (s *Server) newHTTPHandler() (http.Handler, error) {
 	gateway, err := s.newGateway()
 	if err != nil {
@@ -129,7 +131,8 @@ func describePeer(_ context.Context, r *http.Request) metadata.MD {
 		requestKey: {r.Header.Get(requestKey)}}
 }
 
-// peerAndAuthority returns the caller of a call, and the host and port that the caller addressed.
+// peerAndAuthority returns the caller of a call, and the host and port that the caller addressed. For a call that came
+// through the JSON gateway, it reads them from the metadata that describePeer has added.
 func peerAndAuthority(ctx context.Context) (*edge.Peer, string) {
 	if p := connectionOf(ctx).peer; p != nil {
 		return p, metadataValue(ctx, ":authority")

@@ -135,6 +135,8 @@ func (s *kvService) Compact(ctx context.Context, r *pb.CompactionRequest) (*pb.C
 	return &pb.CompactionResponse{Header: s.header(result.Revision)}, nil
 }
 
+// RangeStream implements pb.KVServer. It sends a range in pages, and only the last has the header and the count. A
+// range that must be sorted is sent as one message.
 func (s *kvService) RangeStream(r *pb.RangeRequest, stream pb.KV_RangeStreamServer) error {
 	keyRange, err := rangeOf(r)
 	switch {
@@ -177,7 +179,8 @@ const (
 	pageGrowth    = 4
 )
 
-// eachPage reads a range in the order of its keys, page by page at one revision.
+// eachPage reads a range in the order of its keys, page by page at one revision. Only the first page needs to be as
+// current as fresh says, and only it counts the keys. The later pages name its revision.
 func (s *Server) eachPage(ctx context.Context, fresh flat.Freshness, keyRange kv.Range, visit func(*page) error) error {
 	var p page
 	for remaining, keys := keyRange.Limit, firstPageKeys; !p.last; {

@@ -24,6 +24,7 @@ type encodedMessage []byte
 func (m encodedMessage) count() int                   { return 1 }
 func (m encodedMessage) encodeItem(e *encoder, _ int) { e.raw(textOf(m)) }
 
+// encodeAll returns the whole encoding of a message. A first pass counts the bytes, so that it allocates once.
 func encodeAll(list itemEncoder) []byte {
 	e := &encoder{counting: true}
 	for i := range list.count() {
@@ -60,7 +61,8 @@ type part struct {
 
 var partPool = sync.Pool{New: func() any { return new([partBytes]byte) }}
 
-// splitMessage returns the parts of a message, and a channel that is closed when grpc-go has freed them all.
+// splitMessage returns the parts of a message, and a channel that is closed when grpc-go has freed them all. It only
+// counts the bytes of the items, to find where each part begins.
 func splitMessage(list itemEncoder, link *budget.Link) (parts mem.BufferSlice, freed <-chan struct{}) {
 	m, e := &lazyMessage{items: list, link: link, freed: make(chan struct{})}, &encoder{counting: true}
 	last := &part{message: m, size: partBytes, refs: 1}
@@ -77,6 +79,8 @@ func splitMessage(list itemEncoder, link *budget.Link) (parts mem.BufferSlice, f
 
 func (p *part) Len() int { return p.size }
 
+// ReadOnlyData returns the part's bytes, and encodes them first if the part has none. The older of the two parts in
+// recent then loses its bytes.
 func (p *part) ReadOnlyData() []byte {
 	m := p.message
 	if encoded, ok := m.items.(encodedMessage); ok {

@@ -15,7 +15,8 @@ import (
 
 const lockRetryInterval = 100 * time.Millisecond
 
-// takeDirectory locks the data directory for this process, and returns its name.
+// takeDirectory locks the data directory for this process, and returns its name. Unless --allow-unsafe-filesystem is
+// set, it refuses a file system that loses its data when the host stops.
 func (r *instance) takeDirectory(ctx context.Context) (string, error) {
 	s := r.settings
 	dir := filepath.Clean(s.Data)
@@ -29,8 +30,8 @@ func (r *instance) takeDirectory(ctx context.Context) (string, error) {
 	return dir, r.Disk.CheckFileSystem(dir)
 }
 
-// lockDirectory takes the lock. If another process holds it, it may soon be free: on Kubernetes, the successor of a
-// deleted pod starts while the old pod is still stopping.
+// lockDirectory takes the lock on dir. If another process holds it, lockDirectory waits for up to s.LockWait: on
+// Kubernetes, the successor of a deleted pod starts while the old pod is still stopping.
 func (o Options) lockDirectory(ctx context.Context, dir string, s *config.Settings) (wal.Unlocker, error) {
 	ctx, cancel := context.WithTimeout(ctx, s.LockWait)
 	defer cancel()

@@ -15,10 +15,12 @@ import (
 // will not end within a request's timeout. So the node is not ready, and refuses requests at once.
 const (
 	isolationEvery = 500 * time.Millisecond
-	isolationPings = 6 // answered pings in a row; a stream reopens in less time
+	isolationPings = 6 // the count at which the node is isolated; a stream reopens in less time
 )
 
-// watchIsolation keeps r.isolated current until ctx ends.
+// watchIsolation keeps r.isolated current until ctx ends. While the node lacks streams and knows no leader, it pings
+// another node by gossip. Each answer raises a count, and each lost ping lowers it. The node becomes isolated when the
+// count reaches isolationPings, and stays so until the count is 0.
 func (r *instance) watchIsolation(ctx context.Context, server *routes.Server) error {
 	partner := paxos.AcceptorRole // a role to which this node always has streams
 	if r.role.Acceptor != nil || r.role.Session != nil {
@@ -42,7 +44,8 @@ func (r *instance) watchIsolation(ctx context.Context, server *routes.Server) er
 	})
 }
 
-// lacksStreams reports whether the node should have a stream to another process, and has none.
+// lacksStreams reports whether the node should have a stream to another process, and has none. An acceptor or a learner
+// that is not a member needs no stream.
 func (r *instance) lacksStreams() bool {
 	id, c := r.settings.ID, r.configuration()
 	if r.role.Acceptor != nil && (c == nil || !c.ListsAcceptor(id)) ||

@@ -63,7 +63,8 @@ func (s *Server) message(kind paxos.Kind) httpio.Handler {
 	}
 }
 
-// messageItems bounds the items in all lists of a message in JSON. Nodes use the binary form.
+// messageItems bounds the items in all lists of a message in JSON. The bound does not affect nodes, because they use
+// the binary form.
 const messageItems = 1 << 14
 
 // postedMessage is a message that arrived in an HTTP request.
@@ -75,8 +76,8 @@ type postedMessage struct {
 	short       bool // the ballot is a plain number; see short.go
 }
 
-// readMessage decodes a message in JSON or binary form. A person may omit the header's fields. The loop checks the
-// fields that are present, as it does for any peer.
+// readMessage decodes the body b, in JSON or binary form, into m. A person may omit the fields of the envelope's header
+// (paxos.Header). The loop checks the fields that are present, as it does for any peer.
 func (s *Server) readMessage(c *gin.Context, m *postedMessage, b []byte) (err error) {
 	if m.binary {
 		m.Envelope, err = paxos.DecodeEnvelope(b)
@@ -102,6 +103,8 @@ func (s *Server) readMessage(c *gin.Context, m *postedMessage, b []byte) (err er
 	return s.checkContent(m.Message)
 }
 
+// readJSON decodes a message in JSON, which may use the short forms for people (short.go). It fills in the receiver,
+// the cluster and the configuration from this node's own header if the message omits them.
 func (s *Server) readJSON(c *gin.Context, m *postedMessage, b []byte) (err error) {
 	if err := jsonlines.CheckShape(b, messageItems); err != nil {
 		return err
@@ -137,10 +140,11 @@ func (s *Server) readJSON(c *gin.Context, m *postedMessage, b []byte) (err error
 	return nil
 }
 
+// header returns the header that this node's role puts on its messages.
 func (s *Server) header(ctx context.Context) (paxos.Header, error) {
 	var h paxos.Header
 	if err := s.Inspect(ctx, func() { h = s.role.Core().Header() }); err != nil {
-		return paxos.Header{}, err // h may still be written to
+		return paxos.Header{}, err // the loop may still write h, so do not read it
 	}
 	return h, nil
 }
@@ -214,7 +218,9 @@ func statusOf(m paxos.Message) int {
 	return http.StatusOK
 }
 
-// openStream upgrades the request to a stream, which carries the same messages without a request for each.
+// openStream upgrades the request to a stream, which carries the same messages without a request for each. The
+// request's headers are the handshake. openStream checks the peer's identity and release, and takes from them the
+// cluster's TLS requirement (AdoptRule) and the lives of acceptors, by which copied disks are noticed (ReceiveLives).
 func (s *Server) openStream(c *gin.Context) error {
 	header, protocol := c.Request.Header, s.links.Hub.Protocol
 	peer := paxos.NodeID(header.Get(transport.HeaderFrom))

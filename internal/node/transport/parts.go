@@ -5,8 +5,12 @@ import (
 	"io"
 )
 
-// nextPart returns the next part of a held message, of up to the given size, and whether that part is the last. A
-// message that fits is returned whole.
+// A stream holds back messages with values until its window has room (pace.go). It cuts a large message into parts, so
+// that other messages can pass between them. On the wire, a beginFrame has the length and the checksum of the whole
+// message, and partFrames follow with its bytes.
+
+// nextPart returns the next part of a held message, of up to the given size, and whether that part is the last. It
+// advances m.from and m.to, the part's range of bytes. A message that is not yet cut is returned whole if it fits.
 func (m *queuedMessage) nextPart(bytes int) (_ queuedMessage, last bool) {
 	if m.frame <= abridgedFrame && m.size <= max(bytes, minWindow) {
 		return *m, true
@@ -27,8 +31,9 @@ func (m *queuedMessage) length() int {
 	return m.size
 }
 
-// appendPart appends the frames of a part to b. m.from and m.to refer to the estimated size, so appendPart scales them
-// to the encoded size.
+// appendPart appends the frames of a part to b. Before the first part it appends the beginFrame, which is the header of
+// the whole message with another kind, and a partFrame with the rest of the message's head. The message was cut before
+// it was encoded, so m.from and m.to refer to its estimated size, and appendPart scales them to the encoded size.
 func (m *queuedMessage) appendPart(b []byte) []byte {
 	body := m.shared.encode(m)
 	if m.from == 0 {
@@ -47,7 +52,7 @@ func appendPartFrame(b, part []byte) []byte {
 	return append(appendHeader(b, partFrame, len(part)), part...)
 }
 
-// assembler joins the parts of one message after another.
+// assembler joins the parts of one message after another. begin is the header of the current message's beginFrame.
 type assembler struct {
 	begin   header
 	message []byte // the parts so far; nil between messages

@@ -67,7 +67,7 @@ type stream struct {
 	gotControlFrame atomic.Bool   // the peer sends its first one as soon as its handshake ends
 
 	machine     *Machine     // this node's; may be nil
-	highestSlot paxos.Slot   // of the Accepts that abridge has seen; guarded by Hub.sending
+	highestSlot paxos.Slot   // the highest slot sent in an Accept (see abridge); guarded by Hub.sending
 	lostAt      atomic.Int64 // when the peer last reported a dropped message, in Unix seconds
 }
 
@@ -139,7 +139,8 @@ func (s *stream) read() error {
 			// From now on, tell the leader when its messages keep arriving while this node is slow to answer.
 			in.bodies = lagReader{in.from, s.queue}
 		}
-		// An abridged Accept lacks bodies that this machine has sent itself. If one is gone, the message is lost.
+		// The sender of an abridged Accept has left out the bodies of commands that came from this machine
+		// (abridge.go). If the machine no longer has one of them, the message counts as lost.
 		if in.kind == abridgedFrame && !s.machine.restore(e.Message) {
 			s.queue.recordLoss()
 			s.queue.flush()

@@ -19,7 +19,8 @@ const (
 // ErrFull means that the feed has MaxSubscribers.
 var ErrFull = errors.New("too many subscribers")
 
-// Feed shares one collector among its subscribers. The collector runs only while there is a subscriber.
+// Feed sends the web page live updates of the cluster. Its subscribers share one collector, the goroutine that polls
+// the nodes (see collect). The collector runs only while there is a subscriber.
 type Feed struct {
 	source *Source
 
@@ -103,6 +104,7 @@ func (f *Feed) publish(ctx context.Context, change Update) {
 	}
 }
 
+// discard drops the events that the subscriber has not received yet.
 func (s *Subscription) discard() {
 	for {
 		select {

@@ -130,7 +130,8 @@ func (s *Source) SlotEvents(ctx context.Context, slot paxos.Slot) []api.Event {
 	return events
 }
 
-// findPropose returns the Propose event that directly precedes the first event of log, if that is a leader's Accept.
+// findPropose returns the event "propose" that directly precedes the first event of log, if that first event is a
+// leader's "accept". The event names no slot, so the query for the slot's events has missed it.
 func (s *Source) findPropose(ctx context.Context, log *client.Log) []api.Event {
 	targets := s.Targets()
 	at := slices.IndexFunc(targets, func(t diagnose.Target) bool { return t.ID == log.Node })

@@ -79,7 +79,8 @@ var roundScripts = []roundScript{
 		"Nenhum dos valores tem voto, e isso poderia durar para sempre.")},
 }
 
-// playRounds returns two rounds in a row, one lost by each rival.
+// playRounds returns two rounds in a row, one lost by each rival. It starts over if a round fails, or if the winner of
+// the first round has lost its lead before the second.
 func (p *playback) playRounds(rivals []paxos.NodeID) (rounds []duelRound) {
 	for try := 0; len(rounds) < len(roundScripts) && p.err == nil; try++ {
 		p.check(try < maxTries, "the leader stepped down each time before the value reached it")
@@ -88,7 +89,8 @@ func (p *playback) playRounds(rivals []paxos.NodeID) (rounds []duelRound) {
 			rounds = nil
 		}
 		b, ok := p.playRound(except(rivals, p.leader)[0], roundScripts[len(rounds)])
-		// Votes for another user's write would confuse the viewer, but in a busy cluster every round has some.
+		// Votes for another user's write would confuse the viewer, so such a round is played again. In a busy cluster
+		// every round has some, so later tries accept them.
 		if isQuiet := len(p.seen.ofKind("accepted")) == 0; ok && (isQuiet || try >= 2*maxAttempts) {
 			rounds = append(rounds, b)
 		} else {

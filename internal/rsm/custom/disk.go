@@ -12,10 +12,15 @@ import (
 	"paxos/paxos"
 )
 
-// A DiskMachine and the learner write to their disks independently. The learner saves partial states, which lack the
+// A DiskMachine is a user's state machine that keeps its data on its own disk, and Machine is the adapter through which
+// the learner uses it. The two write to their disks independently. The learner saves partial states, which lack the
 // machine's data, and only after the machine has made their commands durable. So after a crash the machine is ahead.
-// The learner then replays the log to rebuild its table of sessions and keys. It takes the results of those commands
-// from the machine's receipts, which were stored atomically with their effects.
+// The learner then replays the log to rebuild its table of sessions and idempotency keys. It takes the results of those
+// commands from the machine's receipts, which were stored atomically with their effects.
+//
+// The user's commands are numbered from 1, and this number is their index. A bundle is one command of the log, which
+// carries several of them. A batch is one transaction of the DiskMachine. Its receipt lists the bundles that the batch
+// has applied, with their results.
 
 // These are aliases for the types of package replica, which documents them.
 type (
@@ -54,26 +59,27 @@ const DiskHint = "the machine's files and Config.Dir belong together: put back t
 
 // diskState holds a Machine's bookkeeping for its DiskMachine.
 type diskState struct {
-	index   uint64                   // of the last committed command
-	replays map[uint64]appliedBundle // from the receipts, by the index before each bundle
+	index   uint64                   // the index of the last command that the DiskMachine has committed
+	replays map[uint64]appliedBundle // the bundles in the receipts, by the index before each
 
-	maxBatch    int    // commands; 0 if the machine sets no limit
-	receipt     []byte // of the open batch
+	maxBatch    int    // the most commands in a batch; 0 if the machine sets no limit
+	receipt     []byte // the receipt of the open batch, so far
 	batchBytes  int
 	slotResults int // bytes of results in the current slot
 
 	frozen []position // the states that the learner may restart from, oldest first
 	// obsolete is the index below which receipts are no longer needed.
 	obsolete     uint64
-	dueSnapshots int // snapshots that are due at once
+	dueSnapshots int // how many snapshots to save without waiting for more log
 }
 
+// position locates a saved state by its last slot and by the index of its last command.
 type position struct {
 	slot  paxos.Slot
 	index uint64
 }
 
-// HasOwnDisk implements node.DiskMachine.
+// HasOwnDisk implements node.DiskMachine. It reports whether the user's machine is a DiskMachine.
 func (m *Machine) HasOwnDisk() bool { return m.guard.HasOwnDisk() }
 
 // Replaying reports whether a DiskMachine has applied more commands than the learner has.
@@ -94,6 +100,7 @@ func (g *Guard) StoredIndex() (index uint64, err error) {
 	return index, err
 }
 
+// checkEmpty returns an error if the user's machine can tell whether it has data, and has some.
 func (g *Guard) checkEmpty() error {
 	machine, ok := g.machine.(emptyChecker)
 	if !ok {
@@ -106,6 +113,7 @@ func (g *Guard) checkEmpty() error {
 		"its files aside, open all replicas on new directories with empty machines, and pass the data to InitFrom")
 }
 
+// readReceipts loads the DiskMachine's limit on a batch, its index, and the bundles to replay.
 func (m *Machine) readReceipts() (err error) {
 	if limiter, ok := m.guard.machine.(batchLimiter); ok {
 		m.disk.maxBatch = min(max(limiter.MaxBatch(), 0), batchCommands)
@@ -132,8 +140,8 @@ func (m *Machine) checkReceipts() error {
 	return nil
 }
 
-// applyToDisk is applyEach for the commands of a whole bundle. For commands that the machine has already applied, it
-// takes the results from the receipts.
+// applyToDisk applies the commands of a whole bundle to a DiskMachine, and appends their results to results. For
+// commands that the machine has already applied, it takes the results from the receipts.
 func (m *Machine) applyToDisk(results []byte, commands [][]byte, bundle appliedBundle) []byte {
 	d := &m.disk
 	for len(commands) > 0 && m.Replaying() {
@@ -155,7 +163,11 @@ func (m *Machine) applyToDisk(results []byte, commands [][]byte, bundle appliedB
 	return results
 }
 
-// applyToBatch applies as many commands as the batch has room for, and returns the remaining commands.
+// applyToBatch applies as many of a bundle's commands as the batch has room for, and adds them to the batch's receipt
+// as one piece of the bundle. It commits the batch if that is full. It returns results with the new results appended,
+// and the remaining commands.
+//
+// Once the results reach fullResultBytes, the remaining commands get the status Deferred, and are not applied.
 func (m *Machine) applyToBatch(results []byte, commands [][]byte, piece appliedBundle) (_ []byte, rest [][]byte) {
 	d, before, from, n := &m.disk, m.state.commands, len(results), len(commands)
 	if d.maxBatch > 0 {
@@ -168,7 +180,7 @@ func (m *Machine) applyToBatch(results []byte, commands [][]byte, piece appliedB
 		abortOnError("Apply", err)
 		return result
 	}), commands[n:]
-	if len(results) >= fullResultBytes { // defer the rest here: each piece in a receipt needs an applied command
+	if len(results) >= fullResultBytes { // defer all the rest now: a piece of only deferred commands is not allowed
 		results, rest = m.applyEach(results, rest, nil), nil
 	}
 	piece.commands, piece.Outcome.Result = m.state.commands-before, results[from:]
@@ -179,7 +191,8 @@ func (m *Machine) applyToBatch(results []byte, commands [][]byte, piece appliedB
 	return results, rest
 }
 
-// addReceipts advances a frozen state's slot, time and idempotency keys to those of a machine that is Replaying.
+// addReceipts advances the slot, the time and the idempotency keys of a frozen state to the last receipt. While the
+// machine is Replaying, its data is that far ahead of the learner.
 func (m *Machine) addReceipts(s *State) {
 	s.State = s.Thaw()
 	for layer := rsm.New(&s.State, nil, rsm.Options{}); m.disk.replays[s.commands].commands > 0; {
@@ -206,7 +219,8 @@ func (m *Machine) commit() {
 	if m.guard.batch == nil {
 		return
 	}
-	// The learner starts from its older snapshot if the newer one is damaged.
+	// Receipts become obsolete only below the oldest snapshot, because the learner starts from that one if the newer
+	// one is damaged.
 	d := &m.disk
 	for oldest := m.config.OldestSnapshot(); len(d.frozen) > 0 && d.frozen[0].slot <= oldest; {
 		d.obsolete, d.frozen = d.frozen[0].index, d.frozen[1:]
@@ -215,7 +229,7 @@ func (m *Machine) commit() {
 	m.guard.batch, d.index, d.receipt = nil, m.state.commands, nil
 }
 
-// Commit implements node.DiskMachine.
+// Commit implements node.DiskMachine. It commits the open batch, if there is one.
 func (m *Machine) Commit() error {
 	if m.guard.batch == nil {
 		return nil
@@ -223,8 +237,8 @@ func (m *Machine) Commit() error {
 	return m.guard.run("Commit", m.Applied()-1, func() error { m.commit(); return nil })
 }
 
-// FreezePartial implements node.DiskMachine. It syncs the machine, because the acceptors may truncate the log that the
-// result covers.
+// FreezePartial implements node.DiskMachine. It returns the state without the machine's data. It first commits and
+// syncs the machine, because the acceptors may truncate the log that the result covers.
 func (m *Machine) FreezePartial() paxos.State {
 	s := &State{State: m.State.Freeze(), ownState: m.state.ownState}
 	if err := m.guard.run("Sync", m.Applied()-1, func() error {
@@ -254,7 +268,7 @@ func (m *Machine) restoreDisk(data storedData) error {
 		abortOnError("Receipts", m.checkReceipts())
 		return nil
 	}
-	d.dueSnapshots = 2 // two partial snapshots replace the full one, which each start would read
+	d.dueSnapshots = 2 // each start would read the full snapshot, until two partial ones have replaced it
 	if d.index > 0 && d.index >= index {
 		return nil
 	}

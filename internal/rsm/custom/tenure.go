@@ -110,7 +110,8 @@ func decodeClaim(body []byte) (Claim, error) {
 	return Claim{t.Term, t.Holder, t.Until, t.Task}, r.End(rsm.ErrUnknownCommand)
 }
 
-// claim applies a Claim. It returns NotLeading unless the claim renews, resigns or begins a term.
+// claim applies a Claim. It returns NotLeading unless the claim renews, resigns or begins a term. A claim that begins a
+// term must name the next term of the shared sequence. It also drops the ended tenures of all tasks.
 func (m *Machine) claim(c Claim) Status {
 	all, old := slices.Clone(m.state.tenures), m.Tenure(c.Task)
 	next := Tenure{c.Term, c.Holder, m.Time() + c.Duration, c.Task}

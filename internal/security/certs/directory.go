@@ -156,13 +156,14 @@ func (d Directory) Files() ([]string, error) {
 	return list, err
 }
 
-// defaultValidity is the validity of a renewed certificate if the old validity is unknown. Sign shortens
-// longestValidity to the life of the authority.
+// defaultValidity is the validity of a renewed certificate if the old validity is unknown. longestValidity makes a
+// certificate last as long as its authority, because Sign shortens it to that.
 const defaultValidity, longestValidity = 365 * 24 * time.Hour, 100 * 365 * 24 * time.Hour
 
-// renewedValidity returns the validity of a renewed certificate. That is the old validity, unless the authority's
-// expiry had cut it short. A node's certificate of a year or more lasts as long as the authority, because no node can
-// renew its own.
+// renewedValidity returns the validity of a renewed certificate, which is normally that of the old one. If the
+// authority's expiry had cut the old one short, its intended validity is unknown: the new one gets defaultValidity, or
+// longestValidity if the old one lasted longer than that. A node's certificate that was cut short or lasted a year or
+// more always gets longestValidity, because no node can renew its own.
 func renewedValidity(old, authority *x509.Certificate) time.Duration {
 	life := old.NotAfter.Sub(old.NotBefore) - clockSkew
 	wasCut := !old.NotAfter.Before(authority.NotAfter)

@@ -65,6 +65,8 @@ func (a Aspects) ifUnequal(before, after any) Aspects {
 	return a
 }
 
+// nodeChanges returns the aspects in which two versions of a node differ. Apart from its checks, a node is compared
+// only if it is external, that is, registered by RegisterExternal.
 func nodeChanges(before, after Node) Aspects {
 	changed := OfNodeChecks.ifUnequal(before.Checks, after.Checks)
 	if before.Checks, after.Checks = nil, nil; before.External || after.External {
@@ -73,7 +75,7 @@ func nodeChanges(before, after Node) Aspects {
 	return changed
 }
 
-// instanceChanges compares two definitions of an instance. Nil stands for no instance.
+// instanceChanges returns the aspects in which two definitions of an instance differ. Nil stands for no instance.
 func instanceChanges(before, after *Instance) Aspects {
 	changed := OfServiceChecks.ifUnequal(before.checkSummary(), after.checkSummary())
 	if before == nil || after == nil {

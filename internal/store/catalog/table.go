@@ -12,17 +12,18 @@ import (
 	"paxos/internal/kv"
 )
 
-// Table indexes the instances in a set of the catalog's keys. It skips keys that it cannot decode, which only a user
-// who may write all keys can create. A segment is a name as it appears in a key (see nameSegment).
+// Table indexes the instances of services in a set of the catalog's keys; keys.go lists these keys. It skips keys that
+// it cannot decode, which only a user who may write all keys can create. A segment is a name as it appears in a key
+// (see nameSegment). The checker is the client service that runs the health checks.
 type Table struct {
 	services    map[string]map[string]*Instance // by the service's segment, and by key
 	needChecker map[string]*Instance            // the instances that need the checker, by key
 	nodes       map[string]nodeUse              // the nodes that have instances, by segment
 	storedNodes map[string]Node                 // the nodes that have keys of their own, by segment
-	checker     kv.KeyValue                     // zero if there is no checker
+	checker     kv.KeyValue                     // the key that names the checker; zero if there is none
 	findings    findings                        // the published outcomes of probes that got no answer
 
-	dependents dependents // the leases that end when a check fails; only in the registry's mirror
+	dependents dependents // the leases that end when a check fails; only in a Registry's watched copy
 }
 
 // nodeUse is a node with the number of its instances.
@@ -81,7 +82,8 @@ func (t *Table) NodesWith(extra Node) []Node {
 	return slices.SortedFunc(maps.Values(all), func(a, b Node) int { return strings.Compare(a.Name, b.Name) })
 }
 
-// apply adds a key from a read or an event to the table. A deleted key has the version 0.
+// apply adds a key from a read or an event to the table. A deleted key has the version 0. The last two cases are the
+// key of an instance's definition, and a key below it, which has the result of one of the instance's checks.
 func (t *Table) apply(k *kv.KeyValue) {
 	segment, key := splitKey(k.Key)
 	old := t.services[segment][key]
@@ -128,6 +130,8 @@ func readDefinition(k *kv.KeyValue, old *Instance) *Instance {
 	return i
 }
 
+// readResult decodes the result of a check from its key. lastHealthy is the last revision at which the check was not
+// critical; the result carries it over, or advances it to this key's revision.
 func readResult(k *kv.KeyValue, lastHealthy kv.Revision) Result {
 	r := Result{lastHealthy: lastHealthy}
 	if k.Version == 0 {

@@ -31,6 +31,9 @@ type attempt struct {
 
 // ask calls try for one learner after another until one answers. Each learner gets half of the remaining time, and the
 // last gets all of it. try returns a *serve.Error if the learner has refused, and any other error if it gave no answer.
+//
+// A refusal that is not the learner's fault, such as that of a bad request, counts as an answer, and so does a lack of
+// memory. An isolated node asks only the learner in its own process.
 func (c *Client) ask(ctx context.Context, q askOptions, try func(attempt) error) error {
 	var (
 		end    = time.Now().Add(q.timeout)
@@ -144,7 +147,7 @@ func noLearnerError(why string) error {
 		"nothing was changed; start a learner; see /gossip/nodes for a list of the nodes")
 }
 
-// describeSilence describes why a learner did not answer.
+// describeSilence says why a learner did not answer, in a phrase that begins with its id and address.
 func (l *learner) describeSilence(waited time.Duration, err error) string {
 	if errors.Is(err, context.Canceled) {
 		err = context.DeadlineExceeded // its time was up

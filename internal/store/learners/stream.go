@@ -93,7 +93,8 @@ func (c *Client) readOnStream(at *attempt, read store.Read, key string) (query.A
 	return query.Answer{}, cmp.Or(at.preempt.Err(), errNeedsRequest)
 }
 
-// decodeFrame decodes an answer from a stream, and copies the data. The only header of a successful answer is its age.
+// decodeFrame decodes an answer from a stream, and copies the data, because the frame's buffer is reused. A successful
+// answer has at most one header, the age of the learner's state.
 func decodeFrame(a wire.Answer) (query.Answer, error) {
 	if a.Status != http.StatusOK {
 		return query.Answer{}, (&Response{Status: a.Status, Body: a.Body}).Err()

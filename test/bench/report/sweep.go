@@ -7,14 +7,17 @@ import (
 	"strings"
 )
 
-// Sweep is the operation of the cells that time each call of an API. A page has a table of its own for their rows.
+// Sweep is the operation (Cell.Op) of the benchmarks that time each call of an API, one after another. The
+// documentation shows their results in a table of their own.
 const Sweep = "sweep"
 
-// CallCPU returns the figure for the servers' CPU for one call of a sweep. It is in Result.More.
+// CallCPU returns the name under which Result.More has the servers' CPU time for one call of a sweep.
 func CallCPU(call string) Figure { return Figure(call + ", µs") }
 
-// sweepTable returns a Markdown table with a line for each API. It has the median of the calls' ratios, and names the
-// calls at which the peer is better. A call's ratio is the worse one of its two store sizes.
+// sweepTable returns a Markdown table with a line for each API. A ratio is our figure divided by that of the peer, the
+// system that we compare with, so a ratio above 1 means that the peer is better. A line has the median of the calls'
+// ratios, and names the calls at which the peer is better. Each call is measured with two sizes of the store, and the
+// worse ratio counts.
 func sweepTable(list []Comparison) string {
 	var apis []string
 	ratios := map[string]map[string]float64{} // by API and call

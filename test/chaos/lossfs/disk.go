@@ -22,7 +22,9 @@ import (
 	"paxos/internal/disk/wal/memfs"
 )
 
-// Disk is a mounted disk. It may be used from several goroutines.
+// Disk is a mounted disk: a FUSE file system in memory, which can lose its unsynced writes as in a power cut. A test
+// calls Cut, kills the disk's process, and calls Refuse so that the process can exit. Crash then restores the power. A
+// Disk may be used from several goroutines.
 type Disk struct {
 	Dir string // where it is mounted
 
@@ -31,7 +33,7 @@ type Disk struct {
 
 	mu            sync.Mutex
 	fileIDs       map[string]*fileID       // by path
-	volatileFiles map[string]*volatileFile // by path
+	volatileFiles map[string]*volatileFile // by path; lock files, which no crash preserves
 	lastInode     uint64                   // the highest inode number in use
 	blocked       chan struct{}            // nil while there is power; after Cut, operations wait until it is closed
 	refusing      bool                     // set by Refuse: all operations fail

@@ -8,8 +8,8 @@ const maxQueries = 4
 // for the highest slot that it has accepted. A reply counts for its own query and for all earlier ones. Queries and
 // replies may be lost, late, repeated or out of order.
 //
-// It shows that a read uses only replies that were made after the read arrived. reads.go relies on that for a change of
-// members.
+// It shows that a read uses only replies that were made after the read arrived. The model of reads during a change of
+// members (reads.go) relies on that.
 type queryModel struct {
 	quorums
 	slots, queries int8
@@ -75,7 +75,9 @@ func (m *queryModel) steps(s queryState, next stepFunc[queryState]) {
 	}
 }
 
-// count returns the state after the learner has received the reply of disk d to the query with the given number.
+// count returns the state after the learner has received the reply of disk d to the query with the given number. The
+// reply counts for that query, and for each earlier one that lacks a reply of d. A query that has its quorum no longer
+// changes.
 func (m *queryModel) count(s queryState, number int8, d int) queryState {
 	for i := range s.sent {
 		q := &s.queries[i]

@@ -2,7 +2,7 @@ package members
 
 import "fmt"
 
-// A space is a model with bounds, and a way to visit it.
+// A space is a model with bounds, and a way to visit its states.
 type space struct {
 	name       string
 	run        func() result
@@ -134,8 +134,8 @@ func newSnapshotModel(changes, swaps int, b bug) *snapshotModel {
 	return &snapshotModel{learners: setOf("abc"), changes: changes, swaps: swaps, commands: 1, bug: b}
 }
 
-// newElectionModel returns a model of one change. Any disk may die if progress is claimed whenPossible, and otherwise
-// only new disks.
+// newElectionModel returns a model of the election during one change of members, which must satisfy the claim of
+// progress c. If c is whenPossible, any disk may die, and otherwise only new disks.
 func newElectionModel(old, next quorums, c progressClaim, b bug) *electionModel {
 	m := &electionModel{old: old, new: next, mortalDisks: next.disks &^ old.disks, claim: c, bug: b}
 	if c == whenPossible {

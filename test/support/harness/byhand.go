@@ -20,7 +20,8 @@ type CourseLessons struct {
 	Root    string                            // the top of the repository
 	Nodes   map[paxos.RoleName][]paxos.NodeID // these replace the guide's nodes, in order
 	Address func(paxos.NodeID) string
-	// Kubectl replaces the beginning of the guide's kubectl line. If it is set, the lines for kind run first.
+	// Kubectl replaces "kubectl --context kind-paxos" in the guide. If it is set, the guide's bash block, which
+	// prepares a shell for a cluster on kind, runs before each command.
 	Kubectl string
 }
 

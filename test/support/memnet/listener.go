@@ -47,6 +47,7 @@ func (l *listener) Accept() (net.Conn, error) {
 	return nil, tcpError("accept", l.addr, net.ErrClosed)
 }
 
+// release unbinds the listener, and releases the connections that it has not accepted. The network must be locked.
 func (l *listener) release() {
 	delete(l.owner.sockets, l)
 	delete(l.owner.net.listeners, l.addr)

@@ -29,7 +29,7 @@ func (s *Server) PostQuery(c *gin.Context) error {
 		return err
 	}
 	q, err := query.ReadQuery(body)
-	if err == nil { // a query is limited only in its number of operations
+	if err == nil { // limit only the number of operations; KeyBytes and ValueBytes admit any size
 		limits := kv.Limits{KeyBytes: len(body), ValueBytes: kv.MaxValue,
 			Operations: max(s.Node.Settings.MaxOperations, kv.MaxSplitSpans)}
 		err = limits.Check(paxos.Command{Session: 1, Sequence: 1, Body: kv.Encode(q.Txn)})
@@ -42,7 +42,7 @@ func (s *Server) PostQuery(c *gin.Context) error {
 	ctx, period := c.Request.Context(), max(s.Timeout(read.Timeout)*2/3, minKeepAlivePeriod)
 	t := httpio.TicketOf(c)
 	if t != nil {
-		t.Copies = func(int64) int64 { return 0 } // reserve only for the encoded answer
+		t.Copies = func(int64) int64 { return 0 } // the budget needs no room for further copies of the encoded answer
 	}
 	// WhileWorking signals the caller once in each period that the query is still running. A query that only waits for
 	// changes to watch is answered before the first period ends.

@@ -40,10 +40,11 @@ const (
 type Options struct {
 	Delay     time.Duration // between two machines, one way
 	HasConsul bool          // our machines serve Consul's API and DNS
-	IsSecure  bool          // see Secure
+	IsSecure  bool          // all connections use TLS, and callers log in as a user
 }
 
-// newNetwork also returns the credentials of a secure cluster, or nil. Callers begin as the operator.
+// newNetwork returns the network of the machines. For a secure cluster it also returns the credentials, and lets
+// callers use the operator's certificate at first.
 func (o Options) newNetwork(ctx context.Context, dir string) (*members.Network, *credentials, error) {
 	network, err := members.NewNetwork(ctx, o.Delay)
 	if err != nil || !o.IsSecure {

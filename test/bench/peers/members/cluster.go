@@ -45,7 +45,8 @@ func (c *Cluster) Machines() *Network { return c.Network }
 // LeaderMachine implements system.Networked.
 func (c *Cluster) LeaderMachine(ctx context.Context) (int, error) { return c.FindLeader(ctx) }
 
-// Delay implements system.Networked. The cluster must have a Network.
+// Delay implements system.Networked. It returns the quantile q of the time that packets between machines have taken.
+// The cluster must have a Network.
 func (c *Cluster) Delay(q float64) time.Duration { return c.Network.Delay(q) }
 
 // LimitSending implements system.Networked.
