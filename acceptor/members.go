@@ -23,9 +23,9 @@ const (
 	learnerTimeout = 3
 )
 
-// search looks for the cluster of an acceptor that has no usable disk.
+// search looks for the cluster of an acceptor that has no usable disk: a disk that is blank, or damaged.
 type search struct {
-	tellTicks int // as in Config
+	tellTicks int // ticks between two surveys; see Config.TellTicks
 
 	discovered      []paxos.NodeID       // the acceptors that gossip has found
 	learners        map[paxos.NodeID]int // discovered learners, with the tick until which Init waits for each
@@ -69,8 +69,8 @@ func (s *search) recordCluster(cluster paxos.ClusterID, now int) {
 	s.cluster, s.refuseInitUntil = cluster, now+initRefusalPeriod*max(1, s.tellTicks)
 }
 
-// evaluateReplies notes whether the last survey showed that the cluster works without this disk. The argument own is
-// the disk's cluster, or zero if that is unknown.
+// evaluateReplies notes whether the last survey showed that the cluster works without this disk: a quorum has answered,
+// no change of members is incomplete, and the cluster is own. own is the disk's cluster, or zero if that is unknown.
 func (s *search) evaluateReplies(own paxos.ClusterID, now int) {
 	if !s.replies.Done() || !s.replies.Configuration.Complete() || !own.IsZero() && own != s.replies.Cluster {
 		s.answeredSince = 0
@@ -108,7 +108,8 @@ func (a *Acceptor) handleConfigured(cluster paxos.ClusterID, c *paxos.Configurat
 			a.leave()
 		}
 		return
-	// A mute disk ignores c, unless its only fault is that its seeds differ from the settings.
+	// A mute disk ignores c, unless its only fault is that its seeds differ from the settings. Seeds no longer matter
+	// once the disk holds a configuration.
 	case a.muteReason != "" && (a.cfg.Mute != "" || a.muteReason != whyOtherSeeds(a.cfg, id)):
 		return
 	case c.At <= a.known.At() || a.formation.conflict != "" && id.Standing == paxos.Member:
@@ -154,7 +155,8 @@ func (a *Acceptor) foundCluster() bool {
 	return a.identity.Standing == paxos.Blank && a.tick < a.search.refuseInitUntil
 }
 
-// mayHeal reports whether healing is on, and the disk is damaged, has not left, and is not another node's.
+// mayHeal reports whether the disk may be replaced by a blank one: healing is on, and the disk is damaged, has not
+// left, and is not another node's.
 func (a *Acceptor) mayHeal() bool {
 	return a.cfg.Damaged && a.cfg.HealTicks > 0 && a.identity.Standing != paxos.Left &&
 		(a.identity.Node == "" || a.identity.Node == a.cfg.Node)

@@ -25,7 +25,7 @@ const (
 type truncation struct {
 	copies    int        // how many learners must have a slot in a snapshot
 	minStep   paxos.Slot // the fewest slots to truncate at once
-	fullTicks int        // see fullReportLifetime
+	fullTicks int        // how long a report that a state is full stays valid; see fullReportLifetime
 
 	space        paxos.DiskSpace
 	snapshots    map[paxos.NodeID]paxos.Kept    // each learner's latest report
@@ -78,8 +78,8 @@ func (t *truncation) newFloor(c *paxos.Configuration, log *voteLog) (paxos.Slot,
 	return floor, ok && floor >= log.floor+t.minStep
 }
 
-// waitsFor reports whether the disk is nearly full, and truncation is waiting for this learner. Snapshots from any
-// other learner would free nothing.
+// waitsFor reports whether the disk needs an early truncation (paxos.DiskSpace.Truncate), and that truncation is
+// waiting for this learner. Snapshots from any other learner would free nothing.
 func (t *truncation) waitsFor(learner paxos.NodeID, c *paxos.Configuration) bool {
 	if !t.space.Truncate {
 		return false
@@ -131,8 +131,9 @@ func (t *truncation) limitForSlowest(limit paxos.Slot, c *paxos.Configuration, l
 	return last
 }
 
-// handleKept truncates what a learner's snapshots allow, and asks for early snapshots if room is short. It ignores a
-// learner whose configuration differs from the acceptor's, because that learner may be leaving.
+// handleKept truncates what a learner's snapshots allow. If room is short, it asks that learner for early snapshots,
+// with a Nack for the reason DiskFull. at is the slot of the learner's configuration. handleKept ignores a learner
+// whose configuration differs from the acceptor's, because that learner may be leaving.
 func (a *Acceptor) handleKept(from paxos.NodeID, at paxos.Slot, m paxos.Kept) {
 	c := a.known.Configuration
 	if !a.canVote() || m.Store == 0 || at != a.known.At() || !slices.Contains(c.Learners, from) {

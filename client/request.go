@@ -42,7 +42,7 @@ type request struct {
 type timeBudget struct {
 	ctx      context.Context
 	deadline time.Time // never after ctx's deadline
-	implicit bool      // ctx has no deadline, so until comes from defaultCallTimeout
+	implicit bool      // ctx has no deadline, so deadline comes from defaultCallTimeout
 	now      time.Time // cached, because reading the clock costs as much as a lock
 }
 
@@ -92,7 +92,7 @@ func (b timeBudget) serviceTimeout() time.Duration {
 	return min(max(left, time.Millisecond), maxServiceTimeout).Round(time.Microsecond)
 }
 
-// call tries each address at most once.
+// call sends a request to each address at most once, and decodes the first successful response into answer.
 func (c *Client) call(ctx context.Context, req request, answer any) error {
 	return c.tryAll(newTimeBudget(ctx), &req, answer)
 }
@@ -167,7 +167,8 @@ func (c *Client) tryOne(b timeBudget, at int, req *request, answer any) (next bo
 	return c.tryHTTP(ctx, c.addresses[at], req, b.serviceTimeout(), answer)
 }
 
-// tryHTTP is tryOne without a stream.
+// tryHTTP sends the request over HTTP to the service at the URL base. next reports whether the caller may try another
+// address.
 func (c *Client) tryHTTP(ctx context.Context, base string, req *request, timeout time.Duration,
 	answer any) (next bool, err error) {
 	var connected, written atomic.Bool

@@ -39,7 +39,8 @@ func (g *Gossip) Join(hosts []string) (int, error) {
 	return 0, fmt.Errorf("gossip: could not join any node: %w", joinErrors(failed))
 }
 
-// seedList has the addresses that rejoin contacts besides Options.Seeds, and the result of the last lookup of both.
+// seedList holds the gossip addresses that rejoin uses. remembered are those that it contacts besides Options.Seeds
+// (see Remember). addresses is the result of the last lookup of both kinds.
 type seedList struct {
 	remembered, addresses atomic.Pointer[[]string]
 }
@@ -53,7 +54,7 @@ func loadList(list *atomic.Pointer[[]string]) []string {
 
 func (s *seedList) resolved() []string { return loadList(&s.addresses) }
 
-// Remember replaces Options.Remembered. It keeps the slice.
+// Remember replaces Options.Remembered, the addresses that are joined besides the seeds. It keeps the slice.
 func (g *Gossip) Remember(addresses []string) { g.seeds.remembered.Store(&addresses) }
 
 // AwaitSeeds waits until this process has met its cluster or has tried all seeds, and for 2 s at most.

@@ -16,8 +16,8 @@ type catchUp struct {
 
 	stalledTicks int  // ticks since the last slot was applied
 	behindTicks  int  // ticks in that time during which the next slot was known to exist
-	attempts     int  // pulls since then
-	answered     bool // a requested page has arrived since then
+	attempts     int  // pulls since the last slot was applied
+	answered     bool // a requested page has arrived since the last slot was applied
 
 	pulls         map[paxos.NodeID]pageRequest // the page (batch of slots) requested from each node
 	page          pageRequest                  // the latest request for values
@@ -83,12 +83,13 @@ func (c *catchUp) awaitsVotes(id paxos.NodeID, now int) bool {
 // busy delivering.
 func (c *catchUp) isPageUseful() bool { return c.page.chosen || c.links.To(c.page.To).IsBusy() }
 
-// awaitsPage reports whether a requested page is still expected, so that no other node should be asked for values. A
-// routine pull may have gone to a learner that hangs, so it delays other requests only briefly.
+// awaitsPage reports whether a requested page is still expected, so that no other node should be asked for values.
+// fromLearner says that the page was requested from a learner, not from an acceptor. A routine pull, whose page is not
+// known to have values, may have gone to a learner that hangs, so it delays other requests for two intervals at most.
 func (c *catchUp) awaitsPage(fromLearner bool, now int) bool {
 	isNew := now-c.page.Tick < 2*c.interval
 	if link := c.links.To(c.page.To); fromLearner && (link.IsBusy() || isNew && link.Losses != 0) {
-		return true // even if a stream has opened since the request, which counts as a loss
+		return true // even if a stream has opened since the request, which Expects would take for a loss
 	}
 	return c.links.Expects(c.page.Request, now) && (c.isPageUseful() || isNew)
 }
@@ -105,7 +106,7 @@ func (c *catchUp) matchPull(from paxos.NodeID, first paxos.Slot) bool {
 	return true
 }
 
-// matchPage is matchPull for the latest request for values.
+// matchPage reports whether a page answers the latest request for values, and if so clears that request.
 func (c *catchUp) matchPage(from paxos.NodeID, first paxos.Slot) bool {
 	if c.page.To != from || c.page.first != first {
 		return false

@@ -6,9 +6,9 @@ import "paxos/paxos"
 // learner. Waiting for PullTicks each time would delay all its reads. So the learner follows the learner that last
 // helped it, and asks that source as soon as it hears of a new slot. It stops when it counts a quorum of votes itself.
 type following struct {
-	duration int // Config.FollowTicks
+	duration int // how many ticks to keep asking for one slot (Config.FollowTicks); 0 turns following off
 
-	source paxos.NodeID // "" while the votes suffice
+	source paxos.NodeID // the learner that is followed; "" while the votes suffice
 	slot   paxos.Slot   // the slot that was last requested
 	tick   int          // when it was last requested
 	until  int          // the last tick at which to request it
@@ -16,8 +16,8 @@ type following struct {
 
 func (f *following) isActive() bool { return f.source != "" && f.duration != 0 }
 
-// admit reports whether to ask for a slot now. The source may not have applied it yet, so an answered request is
-// repeated once per tick, for a while.
+// admit reports whether to ask the source for a slot now. The source may answer without the slot, because it has not
+// applied it yet. So the request may be repeated once per tick, for f.duration ticks.
 func (f *following) admit(slot paxos.Slot, now int) bool {
 	if f.slot != slot {
 		f.slot, f.until = slot, now+f.duration

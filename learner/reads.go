@@ -34,7 +34,7 @@ const minQuorumReads = 8
 
 // reads holds the reads that wait, and decides which queries they need. The handlers are in queries.go.
 type reads struct {
-	clock     int64        // the latest monotonic time received
+	clock     int64        // the latest monotonic time that the node has told the learner
 	freshAt   int64        // the state holds every write acknowledged before this time
 	number    paxos.Number // of the latest query
 	idleTicks int          // ticks since the latest query started
@@ -42,7 +42,7 @@ type reads struct {
 	queued         []reader // waiting for the next query
 	inflight       []*query // waiting for a quorum of replies, oldest first
 	answered       []query  // waiting for their slot to be applied
-	lastReplyCount int      // how many disks answered the previous query, if it timed out
+	lastReplyCount int      // how many disks answered the previous query, if it timed out; only for refusals
 
 	// lastQuorum lists the disks that answered the last query. The next query may go to these disks only. The list is
 	// empty unless nothing was written for quietTicks, because a busy disk may delay its reply until a sync ends.
@@ -140,7 +140,8 @@ func (r *reads) start(applied paxos.Slot) *query {
 }
 
 // prepareSend records that q is sent now, and returns the disks to ask. While nothing is written, it returns only the
-// quorum that replied last. If that quorum stays silent, the query is resent to all acceptors.
+// quorum that replied last, unless needsAll is set or the query serves few reads (see minQuorumReads). If that quorum
+// stays silent, the query is resent to all acceptors.
 func (r *reads) prepareSend(q *query, c *paxos.Configuration, needsAll bool, now int) []paxos.StoreOf {
 	if n := q.countReads(); len(r.lastQuorum) == 0 || n > 0 && n < minQuorumReads || needsAll {
 		q.sentTick, q.timeout = now, queryRetry
@@ -208,8 +209,9 @@ func (r *reads) requeue() bool {
 	return true
 }
 
-// needsFinish reports whether to ask the proposers to finish a slot that blocks reads. It waits until the learner has
-// stalled, because Finish makes the leader propose old slots ahead of new commands.
+// needsFinish reports whether to ask the proposers to finish a slot that blocks reads. stalled is the number of ticks
+// since the learner last applied a slot. It waits until the learner has stalled for finishRetry, because Finish makes
+// the leader propose old slots ahead of new commands.
 func (r *reads) needsFinish(stalled, now int) bool {
 	for i := range r.answered {
 		if q := &r.answered[i]; len(q.readers) > 0 && min(now-q.finishTick, stalled) >= finishRetry {
@@ -226,7 +228,8 @@ type refusal struct {
 	paxos.ReadIs
 }
 
-// expire removes the reads that have reached their deadline. A read never falls back to an older state.
+// expire removes the reads that have reached their deadline, and returns their refusals. next is the first slot that is
+// not applied. A read never falls back to an older state.
 func (r *reads) expire(next paxos.Slot, now int) (refused []refusal) {
 	dropExpired := func(readers []reader, why paxos.ReadIs) []reader {
 		return slices.DeleteFunc(readers, func(r reader) bool {

@@ -36,7 +36,8 @@ func (all tallies) withdraw(disk paxos.StoreOf) {
 	}
 }
 
-// keepLosers keeps the votes in t for other values than the chosen one, so that late votes can add to them.
+// keepLosers copies from t, the tally of a slot that has been applied, the votes for other values than the chosen one.
+// If late votes complete a quorum for such a value, the learner can then detect that two values were chosen.
 func (all tallies) keepLosers(slot paxos.Slot, t *Tally) {
 	for p, voters := range t.votes {
 		if p.digest != t.chosen.digest {

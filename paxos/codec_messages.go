@@ -64,8 +64,9 @@ func (k Kind) String() string { return enumName(kinds, int(k)) }
 //
 //	version (2) | kind | from | to | cluster (16 bytes) | [at] | config number | config hash (8 bytes) | body
 //
-// The body has the message's fields in the order of its struct, as package codec encodes them. An enumeration is one
-// byte. A field that cluster version 2 added, such as at, is optional. Each message has exactly one encoding.
+// at is Envelope.At, and the config number and hash are Envelope.Config. The body has the message's fields in the order
+// of its struct, as package codec encodes them. An enumeration is one byte. A field that cluster version 2 added, such
+// as at, is optional. Each message has exactly one encoding.
 func AppendEnvelope(b []byte, e Envelope) []byte { return AppendBody(AppendHead(b, e), e.Message) }
 
 // AppendBody appends the part of an envelope that is the same for all receivers.

@@ -16,7 +16,8 @@ type Proposed struct {
 	Placed []Placed `json:"placed"`
 }
 
-// Placed is where a command was chosen.
+// Placed says where a command was chosen. Session and Sequence name the command, and Position is its index among the
+// commands of Slot.
 type Placed struct {
 	Session  SessionID `json:"session"`
 	Sequence Sequence  `json:"sequence"`

@@ -12,12 +12,12 @@ const (
 )
 
 // leadership holds a leader's state, apart from its Proposals. It is created at an election, and dropped on stepping
-// down.
+// down. In these comments, "we" are that leader.
 type leadership struct {
 	first     paxos.Slot             // the chosen watermark at the election
 	lastHeard map[paxos.StoreOf]int  // the tick of each disk's last reply
 	full      map[paxos.StoreOf]bool // disks that are nearly full
-	author    paxos.Number           // the Value.Author of our new values; 0 before paxos.HistoryVersion
+	author    paxos.Number           // the Value.Author of our new values; 0 until the cluster has paxos.HistoryVersion
 	timeBase  paxos.LogTime          // the log time at timeTick
 	timeTick  int
 
@@ -32,8 +32,8 @@ type leadership struct {
 type inflightSlot struct {
 	value     paxos.Value
 	size      int
-	firstSent int // tick
-	lastSent  int // tick
+	firstSent int // the tick of the first Accept
+	lastSent  int // the tick of the latest Accept; sends counts them all
 	sends     int
 	requests  []paxos.Request // the last Accept to each voter; slots may share the slice
 	waiters   []waiter        // one per command; nil unless the commands came from our queue
@@ -60,7 +60,8 @@ func (l *leadership) logTime(now int, tickMillis uint64) paxos.LogTime {
 	return l.timeBase + paxos.LogTime(uint64(now-l.timeTick)*tickMillis)
 }
 
-// maySend reports whether another slot may be proposed, given the bytes for which the links have room.
+// maySend reports whether another slot may be proposed, given the bytes for which the links have room. Nothing is
+// proposed while we switch to the next configuration. Otherwise one slot may always be in flight, however large it is.
 func (l *leadership) maySend(room int) bool {
 	return l.moving == nil && (len(l.inflight) == 0 || room > 0 && l.inflightBytes < maxInflightBytes)
 }
@@ -84,7 +85,8 @@ func (l *leadership) removeInflight(slot paxos.Slot) *inflightSlot {
 	return f
 }
 
-// needsFullDisk reports whether a write needs the vote of a nearly full disk, among those that answer.
+// needsFullDisk reports whether a write needs the vote of a nearly full disk: such a disk answers, and the answering
+// disks with room are too few for a write quorum.
 func (l *leadership) needsFullDisk(voters *paxos.Configuration, answers func(paxos.StoreOf) bool) bool {
 	withRoom, full := 0, 0
 	for _, disk := range voters.Disks {

@@ -9,13 +9,14 @@ type preparation struct {
 	first, limit paxos.Slot
 	// config is the ballot's configuration. previousConfig is the one before, or nil if it need not promise.
 	config, previousConfig *paxos.Configuration
-	disks                  []paxos.StoreOf // of both configurations
+	disks                  []paxos.StoreOf // the disks of both configurations
 	reports                map[paxos.StoreOf]*report
-	lastProgress           int // tick
-	lastSent               int // tick
+	lastProgress           int // the tick at which the last page arrived
+	lastSent               int // the tick at which a Prepare was last sent
 
-	// These are the highest values in any page, and are valid even if that disk's report stays incomplete. Slots below
-	// a floor or a chosen watermark are chosen, even if no report shows their values.
+	// floor, chosen and time are the highest floor, chosen watermark and log time in any page. They are valid even if
+	// that disk's report stays incomplete. Slots below a floor or a chosen watermark are chosen, even if no report
+	// shows their values.
 	floor, chosen paxos.Slot
 	time          paxos.LogTime
 }
@@ -23,7 +24,7 @@ type preparation struct {
 // report tracks one disk's promise, which arrives in pages.
 type report struct {
 	next    paxos.Slot    // the first slot of the next page
-	request paxos.Request // for that page
+	request paxos.Request // the Prepare that asked for that page
 }
 
 // newPreparation begins phase 1 of a ballot that belongs to the configuration own. The previous configuration may have

@@ -57,7 +57,8 @@ func (s *service) checkState(ctx context.Context) (refusal error) {
 	return cmp.Or(err, refusal)
 }
 
-// noteState is checkState in the loop.
+// noteState returns why the learner cannot serve stale reads, or nil, and records the result for checkState. It must be
+// called in the loop.
 func (s *service) noteState() (refusal error) {
 	if why := s.Behind(); why != "" {
 		refusal = errors.New(why)
@@ -95,8 +96,8 @@ func (r *Replica) Backup(ctx context.Context, w io.Writer) error {
 			return err
 		}
 		defer paxos.Release(state)
-		// A view that is not written soon is released. The buffer keeps the header from blocking on w before the view's
-		// writing has begun.
+		// A view that is not written soon is released. Without the buffer, writing the header could block on w before
+		// the writing of the view has begun.
 		out := bufio.NewWriter(backupWriter{w, ctx, n.Life})
 		header := snapshot.Header{Cluster: nodeHeader.Cluster, Config: nodeHeader.Config, Slot: state.Applied() - 1}
 		if _, writeErr = snapshot.Write(out, header, state); writeErr == nil {

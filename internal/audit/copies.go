@@ -7,10 +7,10 @@ import (
 	"paxos/paxos"
 )
 
-// requiredCopies returns how many learners must hold a state that no log can rebuild. That is normally minimum. If
-// minimum is above 1 and a learner shares a machine with an acceptor, it is at least one more than the number of
-// machines that may fail. A nil c stands for the initial members. The function does not call paxos.Set.Copies, because
-// it is meant to check that function.
+// requiredCopies returns how many learners must have a state in a snapshot before the log that rebuilds it may be lost.
+// That is normally minimum. If minimum is above 1 and a learner shares a machine with an acceptor, it is at least one
+// more than the number of machines that may fail. It never exceeds the number of learners. A nil c stands for the
+// initial members. The function does not call paxos.Set.Copies, because it is meant to check that function.
 func (j *Judge) requiredCopies(minimum int, c *paxos.Configuration) int {
 	acceptors, learners, quorum := j.seeds.Acceptors, j.seeds.Learners, len(j.seeds.Acceptors)/2+1
 	if c != nil {

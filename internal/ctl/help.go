@@ -20,6 +20,8 @@ func commonFlags() *pflag.FlagSet {
 	return cmd.Flags()
 }
 
+// hideCommonFlags hides those of cmd's flags that mean the same as for all other commands, because "paxosctl help
+// flags" lists them.
 func hideCommonFlags(cmd *cobra.Command) {
 	common := commonFlags()
 	cmd.Flags().VisitAll(func(f *pflag.Flag) {
@@ -50,7 +52,7 @@ func addHelp(root *cobra.Command) {
 		switch {
 		case cmd == root:
 			footer = "\n" + flags + "\n" + codes
-		case !cmd.IsAdditionalHelpTopicCommand() && !cmd.Hidden && !cmd.Parent().Hidden: // node has its own help
+		case !cmd.IsAdditionalHelpTopicCommand() && !cmd.Hidden && !cmd.Parent().Hidden: // "node" has its own help
 			hideCommonFlags(cmd)
 			footer = "\nSee also \"paxosctl help flags\" and \"paxosctl help exit-codes\".\n"
 		}

@@ -50,14 +50,14 @@ const (
 
 	opLimit = 35
 
-	// Since the cluster version paxos.CompactionVersion.
+	// This operation needs the cluster version paxos.CompactionVersion.
 	opCompactingLimit = 36
 
-	// Since paxos.PacksVersion.
+	// These operations need paxos.PacksVersion.
 	opMoveValues = 37
 	opDiskLimit  = 38
 
-	// Since paxos.UndoVersion.
+	// This operation needs paxos.UndoVersion.
 	opSkip = 39
 )
 
@@ -212,6 +212,8 @@ func decodeWithin(body []byte, limit int) (any, error) {
 	return c, nil
 }
 
+// readOperands decodes the operands of the operation op, and returns its command. It returns nil if op is not one of
+// this package's operations.
 func readOperands(op byte, t *txnReader) any {
 	r := t.Reader
 	switch op {

@@ -18,8 +18,9 @@ func (v *View) OutcomeOf(name paxos.CommandName) (o paxos.Outcome, known bool) {
 	return v.log.OutcomeOf(name)
 }
 
-// digest returns the hash of a body, which is recorded with the idempotency key to detect a reuse of that key. A
-// checksum is enough for a part of a bundle: a user who forges a collision only gets the small result of another put.
+// digest returns the hash of a body, which is recorded with the idempotency key to detect a reuse of that key for
+// another command. A checksum is enough for a part of a bundle (concurrent puts that travel as one command): a user who
+// forges a collision only gets the small result of another put.
 func (o *operation) digest(body []byte) rsm.BodyDigest {
 	if o.isPart {
 		return rsm.Checksum(body)
@@ -27,8 +28,8 @@ func (o *operation) digest(body []byte) rsm.BodyDigest {
 	return sha256.Sum256(body)
 }
 
-// recordKeys records a command's own idempotency key, and the key that it burns. Either may be nil. They are recorded
-// in sorted order, and a command cannot burn its own key.
+// recordKeys records a command's own idempotency key, and the key that it burns (cancels). Either may be nil. They are
+// recorded in sorted order, and a command cannot burn its own key.
 func (m *Machine) recordKeys(own, burnt *rsm.KeyNote) {
 	if own != nil && burnt != nil {
 		switch {

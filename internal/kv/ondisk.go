@@ -37,7 +37,7 @@ type Pack interface {
 	Load(at *Location, size int) string
 }
 
-// Location is the place of a value. It is never altered.
+// Location says where a value is stored. A Location is never altered.
 type Location struct {
 	Pack          Pack
 	Hash          uint64 // as in Head
@@ -59,7 +59,7 @@ func (v *View) OnDisk() bool { return v.onDisk }
 func (v *View) Changes() iter.Seq[*Change] { return v.eachChange }
 
 // Trail is the uncompacted history of a View: the changes that watchers can still read, in the order in which they were
-// made.
+// made. Each change has a running number, which wraps around, so the methods compare differences of these numbers.
 type Trail struct{ steps trail }
 
 // Trail returns the trail of a frozen state. It does not keep the rest of the state alive.
@@ -82,8 +82,9 @@ func (t *Trail) Added(earlier *Trail) iter.Seq2[*Change, *Change] {
 	return t.steps.between(earlier.steps.end, t.steps.end)
 }
 
-// Dropped is like Added, for the changes that have left the trail. The state no longer keeps the changes that they
-// replaced, nor the deletions among them.
+// Dropped returns the changes that compaction has removed from the trail since an earlier trail, each with the change
+// that it replaced, or nil. The state no longer keeps the replaced changes, nor those dropped changes that are
+// deletions.
 func (t *Trail) Dropped(earlier *Trail) iter.Seq2[*Change, *Change] {
 	return earlier.steps.between(earlier.steps.first, t.steps.first)
 }
@@ -111,8 +112,9 @@ func (m *Machine) endSlotOnDisk() {
 	}
 }
 
-// separateValues rebuilds the trees from new changes, whose keys do not share an allocation with their values. It takes
-// about a second for a million changes.
+// separateValues marks the state as being on disk, and rebuilds its trees from new changes, whose keys do not share an
+// allocation with their values. A value's memory can then be freed once the value is in a pack. It takes about a second
+// for a million changes.
 func (v *View) separateValues() {
 	old := v.store
 	v.store = newStore()

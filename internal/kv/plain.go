@@ -31,7 +31,7 @@ func EncodePut(key string, value []byte) []byte {
 	// The zeros are an 8-byte lease id, and the flags KeepValue, KeepLease and Prev.
 	b = append(codec.PutBytes(codec.PutBytes(b, key), value), make([]byte, 8+3)...)
 	b = codec.PutBytes(append(b, kindRange), key)
-	return append(b, 0, 0, 0, 1, 0, 0) // keys only, and nothing else
+	return append(b, 0, 0, 0, 1, 0, 0) // no range end, limit or revision; keys only, not count only; no Else operations
 }
 
 // plainPut is one put of a plain command. Its slices refer to the command's body.
@@ -158,6 +158,7 @@ type operation struct {
 	body      []byte // without the user's identity
 }
 
+// readOperation parses a command's body. It decodes the body in full only if it is neither a bundle nor plain.
 func (m *Machine) readOperation(c *paxos.Command) (o operation, err error) {
 	o.identity, o.body = withoutUser(c.Body)
 	if isBundle(o.body) {

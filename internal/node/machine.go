@@ -6,7 +6,7 @@ import (
 	"paxos/paxos"
 )
 
-// Machine is a state machine on the layer of package rsm, as a learner's node runs it. Only the loop may call it.
+// Machine is a state machine that is built on package rsm, as a learner's node runs it. Only the loop may call it.
 type Machine interface {
 	learner.Machine
 	// These methods are those of rsm.State.
@@ -25,10 +25,11 @@ type Machine interface {
 
 // DiskMachine is a Machine that may keep its data on a disk of its own.
 type DiskMachine interface {
+	// HasOwnDisk reports whether the machine does keep such a disk. Only then are the other methods used.
 	HasOwnDisk() bool
-	FreezePartial() paxos.State // for learner.Config
-	Replaying() bool            // for learner.Config
-	Commit() error              // for Options
+	FreezePartial() paxos.State // freezes the state without the data on that disk
+	Replaying() bool            // reports whether that disk is ahead of the applied slots
+	Commit() error              // ends a batch of commands; see Options.Commit
 }
 
 // WithOwnDisk returns m if it keeps a disk of its own, and otherwise nil.
@@ -44,7 +45,8 @@ func WithOwnDisk(m Machine) DiskMachine {
 const ownDiskLogFactor = 4
 
 // Connect completes a learner's settings with what the learner needs from its state machine. raise returns the cluster
-// version that the learner should propose, or nil. The learner proposes all intermediate versions together.
+// version that the learner should propose, or nil. A version rises only by one at a time, so the learner proposes all
+// intermediate versions together.
 func Connect(c learner.Config, m Machine, rules rsm.Rules, raise func() *rsm.Raise) learner.Config {
 	c.Counting, c.NoOp, c.Encode = rules.Count, rules.NoOp, rsm.Encode
 	c.Members, c.Sweeping, c.Full, c.Eras = m.Members, m.Sweeping, m.Full, m.Eras

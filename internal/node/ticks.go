@@ -6,7 +6,7 @@ import (
 	"paxos/internal/base/tuning"
 )
 
-// restAfter is the number of ticks without an event after which a loop rests (see restingClock).
+// restAfter is the number of ticks without a protocol event after which a loop rests (see restingClock).
 const restAfter = 50
 
 // restingClock times the ticks of a loop. All loops of a process tick at the same moments. An idle loop rests: it wakes

@@ -14,6 +14,7 @@ type schedule struct {
 	taken []paxos.Sequence
 }
 
+// A schedule keeps at most spareLists lists for reuse, each with room for at most spareListLength commands.
 const (
 	spareLists      = 256
 	spareListLength = 4096

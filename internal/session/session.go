@@ -3,8 +3,8 @@
 // decides what to tell the user at the deadline. A command's name is its session id and sequence
 // number.
 //
-// It is not the Go client (package client) or the session table (package kv). It sends commands to
-// package proposer and receives outcomes from package learner.
+// It is not the Go client (package client) or the session table (package rsm). It sends commands to package proposer
+// and receives outcomes from package learner.
 //
 // The package is deterministic: the same input gives the same output.
 package session
@@ -22,6 +22,8 @@ type Config struct {
 	Session paxos.SessionID // 64 random bits, new at every start
 	Seed    uint64          // for random choices, such as that of a proposer
 
+	// Counting counts the commands in a bundle, for events and metrics. Links tells how busy the connection to each
+	// node is. Both may be nil.
 	Counting paxos.Counting
 	Links    paxos.Links
 	// Version, if set, returns the cluster's version as far as this node knows it. While that is below
@@ -32,8 +34,9 @@ type Config struct {
 	// open. Touch is the body of the command that keeps it alive after TouchTicks without a
 	// command.
 	Open, Touch []byte
-	// OwnLearner, if set, is the learner whose results users get while it applies commands. OwnLearnerStopped must
-	// then be set too, and reports whether that learner has stopped for good.
+	// OwnLearner, if set, is the learner in this process. Users normally get its results as long as it applies commands
+	// (see acceptsOutcome). OwnLearnerStopped must then be set too, and reports whether that learner has stopped for
+	// good.
 	OwnLearner        paxos.NodeID
 	OwnLearnerStopped func() bool
 	// OwnLearnerBusy, if set, reports whether that learner is waiting for a user's state machine. The deadline of a
@@ -48,21 +51,22 @@ type Config struct {
 	AbandonTicks int // how long an outcome that no user received stays available
 	KeptOutcomes int // how many outcomes stay available after users received them
 	KeptBytes    int // limit on the large results among those outcomes; 0 means no limit
-	FreshTicks   int // how long after admission a command's key is surely remembered; 0 means forever
+	FreshTicks   int // how long after a command's first send its idempotency key is surely remembered; 0 means forever
 	MaxPending   int // limit on pending commands
 	PendingBytes int // limit on their bodies; 0 means no limit
-	MaxBytes     int // limit on the commands in one Propose
+	MaxBytes     int // limit on the bytes of the commands in one Propose
 }
 
 // Session sends commands until their outcomes are known. It implements paxos.Role.
 type Session struct {
 	cfg      Config
-	stamp    paxos.Stamp // of the seeds
+	stamp    paxos.Stamp // identifies cfg.Seeds in the headers of messages
 	rng      paxos.Dice
 	adoption paxos.Adoption
 	tick     int
 
-	session  paxos.SessionID
+	session paxos.SessionID
+	// open reports whether the command Config.Open has been applied for this session id.
 	open     bool
 	opening  paxos.Sequence // the pending opening command, or 0
 	lastUsed int            // the tick at which a command was last sent
@@ -71,27 +75,31 @@ type Session struct {
 	lastSequence paxos.Sequence
 	confirmed    paxos.Sequence // every lower sequence is settled
 	pending      map[paxos.Sequence]*pendingCommand
-	spare        []*pendingCommand // for reuse
+	spare        []*pendingCommand // finished pendingCommands, for reuse
 	due          schedule
 	bytes        int                    // of the bodies in pending
 	largeResults map[paxos.Sequence]int // sizes of the large results that learners keep until confirmed
 	largeBytes   int                    // their sum
 	abandoned    map[paxos.Sequence]int // outcomes that no user received, and until which tick to keep them
-	unsent       []paxos.Sequence
+	// unsent lists the commands that the next Flush sends.
+	unsent []paxos.Sequence
 
-	attempt       paxos.Number
-	leader        paxos.NodeID // the presumed leader
-	avoided       paxos.NodeID // the last proposer that did not answer, or is stopping
-	avoidUntil    int
-	redirectedAt  int // the tick of the last immediate redirect
-	directory     paxos.Directory
-	surveyedAt    map[paxos.NodeID]int // the tick at which each acceptor last answered a survey
-	reports       []Report             // the most recent ones, oldest first
-	learners      map[paxos.NodeID]learnerReport
+	// attempt is the number of the latest Propose.
+	attempt      paxos.Number
+	leader       paxos.NodeID // the presumed leader
+	avoided      paxos.NodeID // the last proposer that did not answer, or is stopping
+	avoidUntil   int
+	redirectedAt int // the tick at which a refusal last caused an immediate resend to another proposer
+	directory    paxos.Directory
+	surveyedAt   map[paxos.NodeID]int // the tick at which each acceptor last answered a survey
+	reports      []Report             // the outcomes that learners have reported most recently, oldest first
+	learners     map[paxos.NodeID]learnerReport
+	// routes finds the way to the leader, and contacts holds the evidence that this node still reaches the cluster.
 	routes        paxos.Routes
 	contacts      contactState
 	outcomeCounts OutcomeCounts
-	delays        paxos.Delays
+	// delays computes how long to wait before a resend.
+	delays paxos.Delays
 
 	out paxos.Effects
 }
@@ -101,21 +109,22 @@ type pendingCommand struct {
 	command     paxos.Command
 	user        paxos.NodeID  // "" if no user is waiting
 	proposer    paxos.NodeID  // where it was last sent; "" after a refusal
-	request     paxos.Request // the last send
-	slot        paxos.Slot    // where that copy was chosen, or 0
+	request     paxos.Request // the receiver and the tick of the last send
+	slot        paxos.Slot    // the slot in which the copy of the last send was chosen, or 0
 	lastAttempt paxos.Number
 	copies      int // sends since the last refusal other than Overloaded
 	firstSent   int // the tick of the first of those sends
 	admittedAt  int // the tick at which it was first sent under this name
 	deadline    int
 	retryAt     int // the tick at which it is sent again
-	// openAttempts lists the attempts that were not definitely refused. While there is one, the command may take
-	// effect.
+	// openAttempts lists the attempts (the numbers of Propose messages) that carried the command, and were not
+	// definitely refused. While there is one, the command may take effect.
 	openAttempts []paxos.Number
-	refusal      paxos.Refused // the last one, to explain a 503
-	renamed      bool
-	untilChosen  bool     // see paxos.Submit
-	reports      []Report // the first of each learner, until acceptsOutcome accepts one
+	refusal      paxos.Refused // the last refusal, which explains an HTTP status 503 to the user
+	// renamed is set once the command has been given a new name (see canRename).
+	renamed     bool
+	untilChosen bool     // the user waits only until the command is chosen, not until it is applied
+	reports     []Report // each learner's first report of the outcome, until acceptsOutcome accepts one
 }
 
 // New returns a session that does not know its cluster yet.
@@ -161,7 +170,9 @@ func (s *Session) Step(e paxos.Envelope) paxos.Effects {
 	return s.effects()
 }
 
-// Flush implements paxos.Role. It sends all queued commands to one proposer, in as few messages as possible.
+// Flush implements paxos.Role. It sends all queued commands to one proposer, in as few messages as possible. It sends
+// nothing until the session knows its cluster and a learner's watermark, which every command carries. While the session
+// is not open, it sends only the opening command.
 func (s *Session) Flush() paxos.Effects {
 	if len(s.unsent) > 0 && s.adoption.Done() && s.applied > 0 {
 		if s.ensureOpen() {
@@ -176,6 +187,8 @@ func (s *Session) Flush() paxos.Effects {
 	return s.effects()
 }
 
+// Tick implements paxos.Role. It surveys the acceptors until the cluster is known, resends the commands that are due,
+// and gives up those whose deadline has passed. It also keeps the session alive.
 func (s *Session) Tick() paxos.Effects {
 	s.tick++
 	if !s.adoption.Done() && s.tick%s.cfg.SurveyTicks == 1%s.cfg.SurveyTicks {
@@ -218,6 +231,7 @@ func (s *Session) send(to paxos.NodeID, m paxos.Message) {
 	s.out.Send = append(s.out.Send, s.Header().Envelope(to, m))
 }
 
+// submit queues a user's command, or refuses it as overloaded if too many commands or bytes are pending.
 func (s *Session) submit(from paxos.NodeID, m paxos.Submit) {
 	if len(s.pending) >= s.cfg.MaxPending || s.cfg.PendingBytes > 0 && s.bytes > 0 && s.bytes+len(m.Body) > s.cfg.PendingBytes {
 		refused := paxos.Settled{Fate: paxos.FateNotApplied, Reason: paxos.Overloaded}
@@ -331,7 +345,9 @@ func (s *Session) handleProposed(from paxos.NodeID, m paxos.Proposed) {
 	s.followRoute()
 }
 
-// notify handles a learner's report of commands that are chosen, applied and on a quorum of disks.
+// notify handles a learner's report of commands that are chosen, applied and on a quorum of disks. It gives each
+// outcome to the waiting user, unless the outcome rejects only the command's name. Such a command is sent again under a
+// new name.
 func (s *Session) notify(from paxos.NodeID, m paxos.Notify) {
 	if !s.adoption.Done() || !s.adoption.Configuration.ListsLearner(from) {
 		return

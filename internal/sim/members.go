@@ -92,9 +92,10 @@ type membership struct {
 	reference node.Machine // has applied all chosen slots
 	// proposed lists all proposed changes. A change may still take effect if it is based on the current configuration:
 	// its Base equals the configuration's At, the slot of its last change.
-	proposed     []paxos.Configure
-	healing      []paxos.Configure // the proposed changes that no operator asked for
-	byOperator   bool              // true while an operator asks for a change
+	proposed   []paxos.Configure
+	healing    []paxos.Configure // the proposed changes that no operator asked for
+	byOperator bool              // true while an operator asks for a change
+	// learnerLost is set once a learner has lost its disk or died, which only one may do (Members.LearnerLoss).
 	learnerLost  bool
 	rivalPending bool // a RivalCampaign fault has not taken effect yet
 	// quorumLost is set when a configuration has lost too many disks. Safety must still hold, but progress is not
@@ -225,7 +226,8 @@ func (w *World) recordProposal(p *process, change paxos.Configure) {
 	}
 }
 
-// neededSets returns the member sets on which the cluster depends, now or after a proposed change.
+// neededSets returns the sets of members on which the cluster depends: the current one, the previous one while a change
+// is incomplete, and that of each proposed change that may still take effect.
 func (w *World) neededSets() (list []*paxos.Set) {
 	at := paxos.Slot(0)
 	if c := w.members().Configuration; c != nil {

@@ -35,7 +35,8 @@ func newCustom(machine custom.StateMachine, o rsm.Options) *custom.Machine {
 	return custom.New(custom.NewGuard(machine, custom.GuardOptions{CopiesViews: true}), custom.Config{Options: o})
 }
 
-// storeMachine is the store, set to keep few old revisions. It implements node.Machine.
+// storeMachine is the store, set to keep few old revisions. It implements node.Machine. packs is nil unless the
+// scenario moves the values to disk.
 type storeMachine struct {
 	*kv.Machine
 	packs *Packs

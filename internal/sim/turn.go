@@ -20,7 +20,8 @@ type network struct {
 
 func (p *process) network(w *World) *network { return &network{w, p} }
 
-// Send implements node.Network.
+// Send implements node.Network. Messages of a turn that wrote to the disk leave only after the sync's latency. If the
+// process is to be killed within this turn (killPoint), only the first of them are sent.
 func (n *network) Send(envelopes []paxos.Envelope) {
 	w, p := n.w, n.p
 	departure := w.now
@@ -40,7 +41,8 @@ func (n *network) Send(envelopes []paxos.Envelope) {
 	}
 }
 
-// turn runs one turn of a process's loop, with all its waiting messages.
+// turn runs one turn of a process's loop, with all its waiting messages and the given number of ticks. If the turn
+// wrote to the disk, the process is then busy until its sync ends, or is killed if its killPoint is armed.
 func (w *World) turn(p *process, ticks int) {
 	if p.ended {
 		return
@@ -218,7 +220,7 @@ const largeBytes = 128
 // keepBytes is so small that acceptors read most older values from their journals.
 const keepBytes = 500
 
-// recoverAcceptor rebuilds an acceptor from its disk, as a pod would.
+// recoverAcceptor rebuilds an acceptor from its disk, as a real node does when it starts.
 func (w *World) recoverAcceptor(h *host, disk *node.Disk, found node.Found) *acceptor.Acceptor {
 	config := acceptor.Config{Node: h.id, Seeds: h.seeds, Damaged: found.Damaged, TellTicks: tellTicks,
 		HealTicks:  w.healTicks(),

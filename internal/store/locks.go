@@ -13,12 +13,13 @@ import (
 )
 
 // A lock or an election is a queue of keys, called places. The first place holds the lock, or leads. A client service
-// writes the queue, and a learner reports when a place has become the first.
+// writes the queue, and a learner reports when a place has become the first. A place has a token, which identifies it,
+// and a lease, with which it ends.
 
 // defaultTTL is the time to live, in ms, of a lease that Acquire grants.
 const defaultTTL = 30000
 
-// Place is a place in a queue. If it has left the queue, Held is false and Ahead is 0.
+// Place is a place in a queue. Held is true if it is the first. If it has left the queue, Held is false and Ahead is 0.
 type Place struct {
 	kv.Place
 	Held bool
@@ -72,15 +73,16 @@ func (s *Store) Acquire(ctx context.Context, call Call, request Acquire) (PlaceR
 	}
 	switch {
 	case ctx.Err() != nil && !request.Stay:
-		// With an idempotency key, another request may have been told that it holds the lock. A lease that was granted
-		// for the place expires by itself.
+		// Give the place up, unless the request has an idempotency key and no lease of the caller's. Another request
+		// with that key may have been told that it holds the lock, and a lease that was granted for the place expires
+		// by itself.
 		if call.Key == "" || request.Lease != 0 {
 			return out, errors.Join(ctx.Err(),
 				s.abandon(call.Caller, kv.Release{Queue: request.Queue, Name: request.Name,
 					Token: applied.Place.Token}))
 		}
 		return out, ctx.Err()
-	case IsUnauthenticated(err): // the token has expired; the caller logs in again, and finds its place by key or lease
+	case IsUnauthenticated(err): // the login has expired; the caller logs in again, and finds its place by key or lease
 		s.abandonIfUnrecoverable(call, request.Acquire, applied.Place.Token)
 		return out, err
 	case out.Held && err != nil:

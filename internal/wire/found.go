@@ -13,18 +13,22 @@ const KindFound Kind = 9
 
 // Found is a key's value and metadata, and the state that it was read from.
 type Found struct {
+	// ID is that of the Read that this frame answers.
 	ID uint64
 
+	// These fields describe the learner's state: the store's revision, the applied watermark, and how old the state may
+	// be.
 	Revision uint64
 	Applied  paxos.Slot
 	Age      int64 // in ms, or -1 if the learner has not caught up
 	Learner  paxos.NodeID
 
+	// These fields describe the key. Create and Mod are the revisions of its creation and of its last change.
 	Create, Mod, Version, Lease uint64
 	Value                       string
 }
 
-// AppendFound appends a frame.
+// AppendFound appends the KindFound frame of f to b.
 func AppendFound(b []byte, f *Found) []byte {
 	start := len(b)
 	b = codec.PutUint(codec.PutUint(codec.PutUint(beginFrame(b, KindFound), f.ID), f.Revision), f.Applied)
@@ -33,7 +37,7 @@ func AppendFound(b []byte, f *Found) []byte {
 	return endFrame(append(b, f.Value...), start)
 }
 
-// DecodeFound reads what follows the kind.
+// DecodeFound decodes the content of a KindFound frame, which follows the byte of the kind.
 func DecodeFound(b []byte) (f Found, err error) {
 	r := codec.NewReader(b)
 	f.ID, f.Revision, f.Applied = r.Uint("id"), r.Uint("revision"), paxos.Slot(r.Uint("applied"))

@@ -27,7 +27,8 @@ func newModel[S comparable](step func(state S, in opInput, out opOutput) (bool, 
 	}
 }
 
-// registerModel models a key that holds one value, or "" if the key does not exist. Its last cases are for swaps.
+// registerModel models a key that holds one value, or "" if the key does not exist. An operation that is neither a read
+// nor a put is a swap, which writes in.value only if the key holds in.old.
 var registerModel = newModel(func(state string, in opInput, out opOutput) (bool, string) {
 	switch in.kind {
 	case "read":

@@ -32,7 +32,8 @@ const (
 	lostPack        = "lost pack"
 )
 
-// packFlags returns the flags that give a process packs of 64 KiB.
+// packFlags returns the flags that give a process packs (the files in which a learner keeps its values) of 64 KiB.
+// Their size follows from --snapshot-bytes.
 func (c *cluster) packFlags(n *node) []string {
 	if !c.packs || n.Role != paxos.LearnerRole && !c.machines {
 		return nil
@@ -47,7 +48,8 @@ func (c *cluster) packFlags(n *node) []string {
 	return append(flags, "--values=memory")
 }
 
-// moveValues restarts a learner with --values disk, at a random moment before the first or the second phase.
+// moveValues restarts a learner with --values disk, at a random moment before the first or the second phase of faults.
+// If the first phase is "damage", which needs packs, it does so before that phase.
 func (n *nemesis) moveValues(ctx context.Context, phase string) error {
 	if !n.c.packs || n.c.onDisk.Load() || n.phases == 0 && phase != "damage" && n.rng.IntN(2) == 0 {
 		return nil

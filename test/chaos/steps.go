@@ -105,8 +105,8 @@ func (o *operator) replace(ctx context.Context) error {
 	return o.changeAcceptors(ctx, count, count)
 }
 
-// resize sets one quorum to all acceptors but one, and the other quorum to two. The next change resets them; healing
-// does not.
+// resize sets one of the read and write quorums to all acceptors but one, and the other to two. The next change of
+// members resets the sizes, but the healing of a lost disk keeps them.
 func (o *operator) resize(ctx context.Context) error {
 	if len(o.current.Disks) == minAcceptors {
 		if err := o.add(ctx); err != nil {
@@ -157,8 +157,8 @@ func (o *operator) damageDisks(ctx context.Context) error {
 	})
 }
 
-// loseDisks restarts some acceptors on files that damage has changed. It picks at most as many as the configuration
-// tolerates: enough must remain for both quorums. They must heal by themselves.
+// loseDisks kills some acceptors, and restarts each on the files that the function damage returns for it. It picks at
+// most as many as the configuration tolerates: enough must remain for both quorums. They must heal by themselves.
 func (o *operator) loseDisks(ctx context.Context, damage func(paxos.NodeID, files) files) error {
 	change := o.currentMembers()
 	change.Read, change.Write = o.current.Read, o.current.Write
@@ -230,8 +230,8 @@ func (o *operator) loseLearner(ctx context.Context) error {
 	return o.change(ctx, change)
 }
 
-// startDuplicate starts a second process under a member's id, with its own disk. That process takes over after a while,
-// or earlier if a fault has silenced the first.
+// startDuplicate starts a second process under a member's id, with its own disk. After a while, a change of members
+// replaces the member's disk by that one. Healing does so earlier if a fault has silenced the first process.
 func (o *operator) startDuplicate(ctx context.Context) error {
 	change := o.currentMembers()
 	change.Read, change.Write = o.current.Read, o.current.Write

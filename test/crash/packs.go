@@ -33,7 +33,7 @@ type packsDriver struct {
 type packsExpectation struct {
 	script           *logScript
 	starts           uint64
-	newest, previous paxos.Slot // acknowledged
+	newest, previous paxos.Slot // the slots of the last two snapshots that the keeper has acknowledged
 	saving           paxos.Slot // the slot of the save in progress, or 0
 	currentOp        string
 }
@@ -42,6 +42,8 @@ func (o *packsDriver) fork() diskDriver { return &packsDriver{packsExpectation: 
 func (o *packsDriver) activity() string { return o.currentOp }
 func (o *packsDriver) close() error     { return o.keeper.Close() }
 
+// open restarts the learner on a disk, and checks that it finds the acknowledged snapshots intact. A save that was in
+// progress at the crash may have completed or not.
 func (o *packsDriver) open(fs wal.FS, mem *memfs.Disk) (err error) {
 	o.fs, o.mem, o.currentOp, o.machine = fs, mem, "start", kv.New()
 	o.starts++
@@ -65,7 +67,8 @@ func (o *packsDriver) open(fs wal.FS, mem *memfs.Disk) (err error) {
 	return errors.Join(o.checkFallbacks(), o.machine.Restore(found.State))
 }
 
-// checkFallbacks checks that the previous root is intact, and that the twins alone hold all values.
+// checkFallbacks checks that the previous root is intact, and that the twins (the second copies of the packs) alone
+// hold all values.
 func (o *packsDriver) checkFallbacks() error {
 	without := func(suffix string, want paxos.Slot) (err error) {
 		disk := o.mem.Clone()
@@ -126,8 +129,8 @@ func (o *packsDriver) importState(slot paxos.Slot) error {
 	return errors.Join(err, release(), o.machine.Restore(view))
 }
 
-// fetch transfers the other learner's next state. The step "parts" stops after s.n parts, and "fetch and ignore" saves
-// the state without loading it into the machine.
+// fetch transfers the state of the script's other learner, at the next slot at which that learner has a snapshot. The
+// step "parts" stops after s.n parts, and "fetch and ignore" saves the state without loading it into the machine.
 func (o *packsDriver) fetch(s step) error {
 	const partBytes, maxParts = 700, 500
 	o.currentOp, o.saving = "transfer", (o.newest/sourceEvery+1)*sourceEvery

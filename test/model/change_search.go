@@ -13,6 +13,7 @@ import (
 // This file runs the search in which the acceptors change (change.go). A role is a real proposer or acceptor. A step is
 // one input to a role, such as a message or an election timeout, encoded as in space.go. To intern a value is to store
 // it once in a table, and refer to it by a uint32 ID. A key is a hash that stands for a value.
+
 // changeState is a state of the whole cluster: the ID of a changeNode for each proposer and acceptor, or 0 for none.
 type changeState [firstAcceptor + maxDisks]uint32
 
@@ -22,12 +23,14 @@ type changeNode struct {
 	sent      []uint32 // IDs of messages, sorted
 	votes     []uint32 // IDs of the votes that were ever durable, sorted
 	submitted []uint32 // the steps that delivered a command or a Finish, each allowed once; sorted
+	// campaigns counts the proposer's campaigns so far. broken is the role's report of a broken invariant, or "".
 	campaigns int
 	broken    string
 
 	key      key
-	factsKey key // covers everything that logFacts depends on
-	memo     memo
+	factsKey key // a key of only those parts of the node on which logFacts depends
+	// memo caches the results of changeSearch.next for this node.
+	memo memo
 }
 
 // changeRoleState is one state of a real proposer or acceptor. path has the steps that bring a new one to that state.
@@ -196,7 +199,8 @@ func (s *changeSearch) next(id, step uint32) uint32 {
 	return next
 }
 
-// steps calls try with every step that may come next, and the index of the node that takes it.
+// steps calls try with every step that may come next in the state st, and the index of the node that takes it. l
+// describes the log in that state. Any message that was ever sent may arrive, again or late.
 func (s *changeSearch) steps(st *changeState, l *logFacts, try func(index int, step uint32)) {
 	for index, id := range st {
 		if id == 0 {

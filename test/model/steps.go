@@ -85,6 +85,8 @@ var quorumPairs = [3][2]uint32{{0, 1}, {0, 2}, {1, 2}}
 // campaign advances a proposer's time until it prepares a ballot. It answers the proposer's surveys as two acceptors
 // would now, after an election timeout without a leader. Late answers need no step of their own: they are equivalent to
 // an earlier campaign whose prepares arrive late.
+//
+// arg holds an index into quorumPairs, followed by the IDs of the two answers in 13 bits each (see campaignStep).
 func (w *stateSpace) campaign(p proposerRole, index uint8, arg uint32) paxos.Effects {
 	pair := quorumPairs[arg>>26]
 	answers := [2]paxos.Envelope{

@@ -112,7 +112,7 @@ func (r *BodyReader) reserve() error {
 	return r.Ticket.Body(r.reserved)
 }
 
-// Reset releases the room for all that was read so far.
+// Reset releases the reservation for all that was read so far, and counts the following bytes as a new body.
 func (r *BodyReader) Reset() {
 	r.read, r.reserved = 0, 0
 	r.Ticket.DropBody()

@@ -17,7 +17,8 @@ const surplusTimeout = 100 * time.Millisecond
 // Port admits the connections of one listener. When the process has no files or memory left for callers, a port still
 // admits a few surplus connections. On those, a server must serve only peers, probes and renewals.
 type Port struct {
-	budget        Budget
+	budget Budget
+	// open counts all connections of the port, and surplus counts its surplus connections.
 	open, surplus *Account
 }
 
@@ -35,8 +36,9 @@ type Connection struct {
 	link    Link
 	hasRoom atomic.Bool
 
-	mu                              sync.Mutex
-	released                        bool
+	mu       sync.Mutex
+	released bool
+	// portSlot and surplus are held in the port's two accounts, and file and memory in the budget's.
 	portSlot, file, memory, surplus Hold
 }
 
@@ -82,8 +84,8 @@ func (c *Connection) IsSurplus() bool {
 	return !c.hasRoom.Load()
 }
 
-// FirstTimeout returns how long to wait for the connection's first byte. That is normal, or surplusTimeout for a
-// surplus connection if more than half of the surplus places are taken.
+// FirstTimeout returns how long to wait for the connection's first byte. That is the argument normal, or surplusTimeout
+// for a surplus connection if the port already has more than half of the surplus connections that it admits.
 func (c *Connection) FirstTimeout(normal time.Duration) time.Duration {
 	if !c.IsSurplus() {
 		return normal

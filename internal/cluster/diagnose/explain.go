@@ -37,12 +37,13 @@ type Explanation struct {
 
 	// service sums up what the client services report about their own writes.
 	service           Service
-	partlyUnreachable bool // a client service reaches a leader, but some running node does not answer us
+	partlyUnreachable bool // a client service reaches a leader, but some running node does not answer the caller
 
 	lacksRoom         bool   // the quorum needs an acceptor whose disk is full
 	stateLimitProblem string // why a learner's state exceeds its size limit, or ""
 }
 
+// verdict says whether writes, or reads, are possible, with a sentence that explains why.
 type verdict struct {
 	Possible bool   `json:"possible"`
 	Sentence string `json:"sentence"`
@@ -145,7 +146,8 @@ func Explain(st Status, platform Platform) Explanation {
 	return e
 }
 
-// collectViews attaches the proposers' views to each acceptor, and adds configured acceptors that were not found.
+// collectViews attaches the proposers' views to each acceptor, and adds configured acceptors that were not found. It
+// also sets Quorum.Configured.
 func (e *Explanation) collectViews() {
 	for _, proposer := range e.Proposers {
 		for _, seen := range proposer.roleState.Acceptors {
@@ -207,8 +209,9 @@ func (x Node) votes() bool { return x.ready() && x.Cloned == "" }
 
 func (x Node) ready() bool { return x.Health != nil && x.Health.Fit() && !x.isIsolated() }
 
-// markDisks marks lost and full disks. If an acceptor does not report its disk, markDisks uses the leader's view: the
-// views of other proposers may be out of date.
+// markDisks marks lost and full disks. A member's disk is lost if the acceptor now runs on a disk that is blank,
+// forming or waiting to join. If an acceptor does not report how full its disk is, markDisks uses the leader's view:
+// the views of other proposers may be out of date.
 func (e *Explanation) markDisks() {
 	leader := e.leader()
 	for i := range e.Acceptors {

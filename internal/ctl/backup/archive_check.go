@@ -50,7 +50,7 @@ func (l *loader) recordDamage(ctx context.Context, a *openPlace, f *archive.File
 	}
 	// A timeline is a series of files that are encrypted to the same keys. So if no key opens a segment, mark its whole
 	// timeline. A segment has already passed its checksum here. A base has not, and a damaged header would cause the
-	// same error.
+	// same error, so a base says nothing about the other files.
 	if lacksKey && !f.IsBase {
 		for _, other := range a.catalog.Where(func(other *archive.File) bool { return other.Timeline == f.Timeline }) {
 			other.Damage = f.Damage
@@ -59,7 +59,8 @@ func (l *loader) recordDamage(ctx context.Context, a *openPlace, f *archive.File
 	return nil
 }
 
-// recordBaseDamage is recordDamage for the result of loading a base.
+// recordBaseDamage is like recordDamage, for the result of loading a base. Loading may also fail because of this host's
+// temporary files, so it returns such an error without marking the base.
 func (l *loader) recordBaseDamage(ctx context.Context, a *openPlace, base *archive.File, result error) error {
 	if result != nil && !isSourceFault(result) && !errors.Is(result, backups.ErrEncrypted) {
 		return result

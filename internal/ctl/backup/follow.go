@@ -40,7 +40,7 @@ var errCustomState = exit.Errorf(exit.Usage, "use --every instead of --follow",
 
 // followCmd implements paxosctl backup --follow, the follower. It writes an archive to a place (a directory or a
 // bucket): full backups, called bases, and the log after them in files called segments. It reports its progress to the
-// learners.
+// learners, and also any problem: a reason why it cannot store or read.
 type followCmd struct {
 	*scheduleCmd
 	cmd   *cobra.Command
@@ -48,10 +48,11 @@ type followCmd struct {
 
 	reported atomic.Int64 // time of the last report to the learners, in Unix ms
 
-	printMu     sync.Mutex
+	printMu sync.Mutex
+	// lastReport is the error that the method report printed last, and hasStored is set once a file has been stored.
 	lastReport  string
 	hasStored   bool
-	pageTimeout time.Duration // see learnerPool.readPage
+	pageTimeout time.Duration // the time limit for reading one page of the log; see learnerPool.readPage
 }
 
 // runFollower maintains an archive until it is interrupted. It ends early if its credentials expire. Other errors that
@@ -83,8 +84,9 @@ func (k *scheduleCmd) runFollower(cmd *cobra.Command) (err error) {
 }
 
 // keepFollowing runs the follower, and restarts it after errors, until ctx ends. It returns nil only if the archive has
-// all writes that were acknowledged before then. ErrUnstored means that some writes are not stored, and ErrUnconfirmed
-// that the cluster could not confirm that all are.
+// all writes that were acknowledged before then. Otherwise it prints why not. In the outcome of a run,
+// archive.ErrUnstored means that some writes are not stored, and archive.ErrUnconfirmed that the cluster could not
+// confirm that all are.
 func (f *followCmd) keepFollowing(ctx context.Context, follower *archive.Follower) error {
 	outcome, isPrepared := fmt.Errorf("%w: the follower had not begun", archive.ErrUnstored), false
 	for ; ctx.Err() == nil; sleep.For(ctx, reconnectPause) {
@@ -199,7 +201,8 @@ func (f *followCmd) follow(ctx context.Context, follower *archive.Follower) erro
 	return err
 }
 
-// report prints an error, unless it is the same as the last one.
+// report prints an error to the user, unless it is the same as the last one. It also ends the follower if the error is
+// about expired credentials that this process cannot renew.
 func (f *followCmd) report(err error) {
 	f.printMu.Lock()
 	defer f.printMu.Unlock()

@@ -22,7 +22,7 @@ import (
 
 // openPlace is an opened place: a directory or a bucket that holds an archive, separate backups (from backup --to
 // without --follow), or both. An archive consists of bases (full backups) and segments (parts of the log). A span is a
-// base and the unbroken log after it.
+// base and the unbroken log after it. A source is anything from which package salvage can build a state.
 type openPlace struct {
 	archive.Reader
 	address string
@@ -65,7 +65,8 @@ func (l *loader) archiveIn(name string) *openPlace {
 	return nil
 }
 
-// findPlaces opens those of a command's sources that are places, and stores them in l.places.
+// findPlaces opens those of a command's arguments that are places, and stores them in l.places. If the command has a
+// target, an earlier state that --until or --revision names, its only argument must be an archive.
 func (l *loader) findPlaces(ctx context.Context, args []string) error {
 	l.places = map[string]*openPlace{}
 	for _, name := range args {
@@ -88,6 +89,7 @@ func (l *loader) findPlaces(ctx context.Context, args []string) error {
 
 func isBucket(name string) bool { return strings.HasPrefix(name, "s3://") }
 
+// findPlace stores the place of that name in l.places, if it has an archive or separate backups.
 func (l *loader) findPlace(ctx context.Context, name string) error {
 	place, err := backups.At(name, l.s3)
 	if err != nil {
@@ -227,8 +229,9 @@ func (l *loader) loadNewestBackup(ctx context.Context, a *openPlace) (b *loadedB
 	return b, err
 }
 
-// openPlaceSources returns the sources in a place, except the plain backups of a directory. isAlone means that the
-// command has no other source.
+// openPlaceSources returns the sources in a place: the archive's base and log, and the newest separate backup unless
+// the archive already reaches as far. It leaves out the plain backups of a directory (see needsLoading). isAlone means
+// that the command has no other source.
 func (l *loader) openPlaceSources(ctx context.Context, a *openPlace, isAlone bool) (sources []*salvage.Source,
 	err error) {
 	if err := l.selectCluster(ctx, a); err != nil {
@@ -262,7 +265,9 @@ func (l *loader) openPlaceSources(ctx context.Context, a *openPlace, isAlone boo
 }
 
 // openNewest returns an archive's newest base and all of the log after it, even beyond gaps, which other sources may
-// fill. end is the span that they can restore without other sources.
+// fill. end is the span that they can restore without other sources. If needsBase is set, an archive without a base is
+// an error. Unless --allow-older is given, so is an archive whose cluster has since lost writes and gone on with
+// another history, of which there is no base.
 func (l *loader) openNewest(ctx context.Context, a *openPlace, needsBase bool) (_ []*salvage.Source, end archive.Span,
 	_ error) {
 	var last selection
@@ -289,6 +294,6 @@ func (l *loader) openNewest(ctx context.Context, a *openPlace, needsBase bool) (
 			"which the archive has no base")
 	}
 	log := sources[len(sources)-1]
-	log.Chosen = max(log.Chosen, lastKnownSlot) // so the planner notices a gap at the end
+	log.Chosen = max(log.Chosen, lastKnownSlot) // so that package salvage notices a gap at the end
 	return sources, end, nil
 }

@@ -23,8 +23,9 @@ import (
 )
 
 const (
-	// stallLimit ends a recovery that makes no progress, unless --timeout is set.
-	stallLimit   = 30 * time.Minute
+	// stallLimit ends a recovery that makes no progress for that long. A longer --timeout replaces it.
+	stallLimit = 30 * time.Minute
+	// restartLimit is how long a node may take to restart in the new cluster.
 	restartLimit = 5 * time.Minute
 	pollInterval = 50 * time.Millisecond
 )
@@ -149,8 +150,8 @@ func (r *recoverCmd) recover(ctx context.Context) error {
 	})
 }
 
-// planWithRetry retries briefly: a node may be restarting after an earlier run, and a disk that was just lost still
-// counts as answering.
+// planWithRetry makes both plans, and checks that the state will fit on the disks. It retries the plan of the nodes
+// briefly: a node may be restarting after an earlier run, and a disk that was just lost still counts as answering.
 func (r *recoverCmd) planWithRetry(ctx context.Context, onto, without []paxos.NodeID) error {
 	for begun := time.Now(); ; {
 		err := r.makePlan(ctx, onto, without)
@@ -170,6 +171,7 @@ func (r *recoverCmd) planWithRetry(ctx context.Context, onto, without []paxos.No
 	return r.checkRoom()
 }
 
+// makePlan examines the nodes, and sets r.plan. onto and without are the flags of those names.
 func (r *recoverCmd) makePlan(ctx context.Context, onto, without []paxos.NodeID) error {
 	shortCtx, cancel := context.WithTimeout(ctx, 3*r.cluster.AnswerTimeout())
 	defer cancel()

@@ -25,8 +25,8 @@ type source struct {
 	modified    *time.Time // when a file was last written, nil if that is not known
 }
 
-// peek reports whether the source is a file of etcd. It refuses a learner's SLOT.root file, which is not a complete
-// backup. stream reads the source from its beginning.
+// peek reports whether the source is a database or a snapshot of etcd. It refuses a learner's SLOT.root file, which is
+// not a complete backup. The returned stream reads the source from its beginning.
 func (s source) peek(name string) (stream *bufio.Reader, isEtcd bool, _ error) {
 	in := bufio.NewReader(s)
 	head, err := in.Peek(max(etcddb.HeadBytes, snapshot.RootHeadBytes))
@@ -51,6 +51,7 @@ func (l *loader) openSource(ctx context.Context, name string) (source, error) {
 	return l.decrypt(name, from)
 }
 
+// openStored is like openSource, but returns the bytes as they are stored, which may be encrypted.
 func (l *loader) openStored(ctx context.Context, name string) (source, error) {
 	if name == "-" {
 		return source{Reader: cli.Interruptible(ctx, l.In), Closer: io.NopCloser(nil)}, nil

@@ -26,7 +26,7 @@ const (
 type Spool struct {
 	Printer *Printer
 
-	bytesInMemory int  // bytes in memory
+	bytesInMemory int  // the size of the values that have stayed in memory
 	noFile        bool // no file could be created
 	file          *os.File
 	values        *packs.Loose

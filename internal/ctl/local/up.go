@@ -22,6 +22,7 @@ import (
 	"paxos/paxos"
 )
 
+// upCmd implements paxosctl local up. The fields from detach to timeout are its flags.
 type upCmd struct {
 	*cli.LocalDir
 	cluster        *local.Cluster
@@ -90,6 +91,8 @@ func withPermissionHint(err error) error {
 	return err
 }
 
+// prepare combines the flags with the options that the last run has saved, checks the result, and sets u.cluster. It
+// starts no node.
 func (u *upCmd) prepare(cmd *cobra.Command, args []string) error {
 	saved, known, err := local.LoadOptions(u.Data)
 	if err != nil {

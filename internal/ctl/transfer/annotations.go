@@ -15,7 +15,8 @@ import (
 // lastingPrefix begins the keys of kv.Lasting annotations. The subject follows it.
 var lastingPrefix = kv.Lasting.Key("")
 
-// cutPrefix splits a key, or the subject of a lasting annotation, into the parts before and after prefix.
+// cutPrefix removes prefix from a key, and reports whether the key has it. For a lasting annotation it removes prefix
+// from the subject, and head is lastingPrefix; otherwise head is "". rest is the text after prefix.
 func cutPrefix(key, prefix string) (head, rest string, has bool) {
 	if isAnnotation(key) && !isAnnotation(prefix) {
 		subject, isLasting := strings.CutPrefix(key, lastingPrefix)
@@ -33,9 +34,11 @@ func isAnnotation(key string) bool {
 	return ok
 }
 
-// isCopiedDirectly reports whether export copies a key as an ordinary key. A lasting annotation is not: it is copied
-// with its subject. A leased annotation is never copied, because its Consul session would not exist. The catalog of
-// services is never copied either, because its keys depend on each other.
+// isCopiedDirectly reports whether an export of prefix copies a key as an ordinary key. That holds for every key that
+// is not an annotation, and for all keys if prefix itself names annotations. Otherwise an annotation is copied only by
+// an export of all keys, with three exceptions. A lasting annotation is copied with its subject. A leased annotation is
+// not copied, because its Consul session would not exist. The catalog of services is not copied either, because its
+// keys depend on each other.
 func isCopiedDirectly(key string, leased bool, prefix string) bool {
 	return !isAnnotation(key) || isAnnotation(prefix) ||
 		prefix == "" && !leased && !strings.HasPrefix(key, lastingPrefix) && !catalog.HasKey(key)

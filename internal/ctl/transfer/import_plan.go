@@ -184,8 +184,8 @@ func (f *importCmd) entries(p *importPlan) iter.Seq2[keyfile.Entry, error] {
 	}
 }
 
-// storedKey applies --prefix and --to-prefix. If the entry comes from etcd or Consul (IsName), it also escapes the key
-// as the front ends do (kv.FlatKey).
+// storedKey returns the key under which an entry is stored, after --to-prefix, and reports whether --prefix selects it.
+// If the entry comes from etcd or Consul (IsName), it also escapes the key as the front ends do (kv.FlatKey).
 func (f *importCmd) storedKey(e *keyfile.Entry) (key string, wanted bool) {
 	head, rest, wanted := cutPrefix(e.Key, f.prefix)
 	if e.IsName {
@@ -201,6 +201,7 @@ func (f *importCmd) storedKey(e *keyfile.Entry) (key string, wanted bool) {
 	return key, wanted
 }
 
+// blocks groups the entries into blocks. The annotations come last.
 func (f *importCmd) blocks(p *importPlan) iter.Seq2[block, error] {
 	return func(yield func(block, error) bool) {
 		var entries []keyfile.Entry
@@ -232,7 +233,8 @@ func importError(err error) error {
 	return err
 }
 
-// plan checks the whole file. Sorted keys need no memory; otherwise it keeps a hash of each key to find duplicates.
+// plan checks the whole file for invalid and duplicate keys. If the keys are sorted, that needs no memory. Otherwise
+// plan makes a second pass, which keeps a hash of each key.
 func (f *importCmd) plan(format keyfile.Format) (*importPlan, error) {
 	p, err := f.planWith(format, nil)
 	if errors.Is(err, errUnsorted) {

@@ -13,6 +13,8 @@ import (
 // Selection names the keys that paxosctl restore --prefix writes back. The APIs of etcd and Consul store some keys in
 // an escaped form (kv.FlatKey). Such a key matches both as it is stored, and by its unescaped name.
 type Selection struct {
+	// These fields are the flags --prefix and --match. from (--from) leaves out the keys before it. With exact, a
+	// prefix selects only the key that equals it. all confirms a selection of all keys.
 	prefixes, patterns []string
 	from               string
 	exact, all         bool
@@ -24,6 +26,7 @@ type Selection struct {
 // IsEmpty reports whether no flag selects keys.
 func (s *Selection) IsEmpty() bool { return len(s.prefixes)+len(s.patterns) == 0 }
 
+// compile checks the flags, and sets expressions and spans.
 func (s *Selection) compile() error {
 	if (slices.Contains(s.prefixes, "") || slices.Contains(s.patterns, "*")) && !s.all {
 		return exit.Usagef("an empty --prefix or --match '*' selects all keys: is a variable not set? Add --all " +
@@ -50,6 +53,7 @@ func (s *Selection) compile() error {
 	return nil
 }
 
+// addSpan adds the spans in which a range of names may be stored: in escaped form, and as they are.
 func (s *Selection) addSpan(names kv.Span) {
 	if s.spans = append(s.spans, kv.FlatSpan(names)); !kv.Reserved(names.Key) {
 		s.spans = append(s.spans, names)
@@ -90,7 +94,8 @@ func (s *Selection) hasCatalog() bool {
 	return slices.Contains(s.prefixes, "") && !s.exact && s.from == ""
 }
 
-// Needs reports whether the restore may read the value of a key. That includes the annotations of selected keys.
+// Needs reports whether the restore may read the value of a key. That includes the annotations of selected keys: the
+// hidden keys with their extra data, such as Consul's flags.
 func (s *Selection) Needs(key string) bool {
 	key = strings.TrimPrefix(key, kv.Lasting.Key(""))
 	// Unlike selects, matches includes the store's own keys, because the learners may have lost the value of a lock.
@@ -110,7 +115,7 @@ func (s *Selection) count(state *kv.View) (n int) {
 	return n
 }
 
-// unmatchedFlags returns the flags that select no key of a state.
+// unmatchedFlags returns the flags that select no key of a state. It returns none if there is only one flag.
 func (s *Selection) unmatchedFlags(state *kv.View) (flags []string) {
 	var singles []Selection
 	for _, prefix := range s.prefixes {

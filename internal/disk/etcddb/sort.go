@@ -13,8 +13,9 @@ import (
 	"paxos/internal/disk/scratch"
 )
 
-// sorter sorts changes by revision. A state lists them by key, and in that order bbolt would rewrite a page for each
-// change.
+// sorter sorts the changes of keys by revision, the order of etcd's database. A state lists them by key, and in that
+// order bbolt would rewrite a page for each change. In this file, a change's key is its key in the database, which
+// encodes the revision (see revisionKey).
 //
 // It is an external merge sort. Each batch is sorted in memory and appended to a file as a run of records. A head of
 // zeros ends the run. A record is a head followed by a value. The head is:
@@ -75,6 +76,7 @@ func (s *sorter) add(key, value []byte) error {
 	return s.writeRun()
 }
 
+// writeRun sorts the batch, and appends it to the file as a run.
 func (s *sorter) writeRun() error {
 	if len(s.batch) == 0 {
 		return nil

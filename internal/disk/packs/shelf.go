@@ -20,9 +20,10 @@ import (
 	"paxos/internal/kv"
 )
 
-// A pack holds changes, each one version of a key. A change is kept while the state contains it. A root is the snapshot
-// file that lists a state's packs. A pack's stem is its file name without the suffix. An audit is a walk over the whole
-// state, which confirms that the newest root lists every pack that is needed.
+// A pack is a file that holds changes, each one version of a key. Its twin is its second copy on the same disk. A
+// change is kept while the state contains it. A root is the snapshot file that lists a state's packs. A pack's stem is
+// its file name without the suffix. An audit is a walk over the whole state, which confirms that the newest root lists
+// every pack that is needed. A scan reads one pack in the background, and verifies its hashes.
 
 // DefaultPackBytes is the size of a full pack.
 const DefaultPackBytes = 64 << 20
@@ -49,11 +50,12 @@ type Options struct {
 type Shelf struct {
 	opts Options
 
-	// These fields describe the newest root.
+	// These fields describe the newest root. savedPlan says which packs hold its changes, and copies is how many copies
+	// each pack should have.
 	savedPlan *plan
-	trail     *kv.Trail // its recent history; nil if there is no root
+	trail     *kv.Trail // the root's uncompacted history; nil if there is no root
 	copies    int
-	audited   bool // an audit has confirmed that it needs no other pack
+	audited   bool // an audit has confirmed that the root needs no other pack
 
 	retired       map[string]retiredPack // by stem
 	pressure      pressure               // how short disk space was at the last save
@@ -63,11 +65,12 @@ type Shelf struct {
 	urgent        urgentScans
 
 	mu            sync.Mutex
-	number        uint64          // of the last new pack
+	number        uint64          // the running number in the stem of the last new pack
 	reservedStems map[string]bool // the stems of new packs that no root names yet
 	stats         Stats
 
-	repairs     repairs
+	repairs repairs
+	// damageCount and removed are the counters for Stats.DamagedPacks and Stats.Removed.
 	damageCount atomic.Int64
 	removed     atomic.Int64
 	// hasGarbage means that the next save would free space, and needsRepair that it would repair a pack.
@@ -168,7 +171,7 @@ type Stats struct {
 	LowOnSpace   bool  // disk space was short at the last save
 	// NeedsSave means that a save would free space or repair a pack, even if the state has not changed.
 	NeedsSave bool
-	// NeedsRepair means that a save would repair a pack. It implies the field above.
+	// NeedsRepair means that a save would repair a pack. It implies NeedsSave.
 	NeedsRepair bool
 }
 

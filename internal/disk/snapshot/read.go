@@ -17,9 +17,10 @@ import (
 // chunkReader reads and verifies a snapshot file from its beginning: a header, chunks with checksums, and a trailer. It
 // holds one chunk in memory.
 type chunkReader struct {
-	from          io.Reader
-	name          string
-	offset        int64 // all bytes before this offset are verified
+	from   io.Reader
+	name   string
+	offset int64 // all bytes before this offset are verified
+	// index is the number of the next chunk, which its checksum covers.
 	index         uint64
 	head          Header
 	sum           hash.Hash // of all bytes before offset; if nil, the trailer's digest is not verified
@@ -188,7 +189,8 @@ func (f *uncachedFile) Read(b []byte) (int, error) {
 // evictionSteps is the number of steps in which uncachedFile drops a file from the page cache.
 const evictionSteps = 256
 
-// verify reads a synced file in full, checks its checksums and its digest, and returns its header and identity.
+// verify reads a synced file in full, checks its checksums and its digest, and returns its header and identity. It
+// calls betweenSteps after each chunk, so that the caller can pause the work, or end it with an error.
 func verify(file wal.File, name string, betweenSteps func() error) (Header, fileID, error) {
 	s, err := readAll(file, name, sha256.New(), betweenSteps)
 	if err != nil {

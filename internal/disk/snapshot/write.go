@@ -63,7 +63,8 @@ type chunkWriter struct {
 	sum           hash.Hash
 	chunkHeadsCRC uint32 // checksum over the length and CRC of every chunk
 	chunk         []byte // room for the length and CRC, then the payload so far
-	betweenSteps  func() error
+	// betweenSteps is called after each piece of work. It may pause the writer, or end it with an error.
+	betweenSteps func() error
 }
 
 // newChunkWriter writes the header. chunk is the payload size of a full chunk, in bytes.

@@ -8,6 +8,7 @@ import "fmt"
 
 // scanner is one pass over a journal's segments, in order. It detects damage and a torn last batch, and writes nothing.
 type scanner struct {
+	// seed is the initial value of the checksums, which differs for each disk.
 	seed  uint32
 	visit func(b *scannedBatch) error // nil in a pass that only verifies
 
@@ -24,7 +25,7 @@ type location struct {
 	offset  int64
 }
 
-// scannedBatch is a complete batch and its place.
+// scannedBatch is a complete batch and its location.
 type scannedBatch struct {
 	location
 	batchHeader

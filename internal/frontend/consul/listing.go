@@ -12,7 +12,8 @@ import (
 )
 
 // listing is the result of a read of the catalog of services: nodes, and the instances of services on them. Its methods
-// build the answers of the catalogRoutes.
+// build the answers of Consul's routes; catalogRoutes says which method answers which route. The request's name is the
+// last part of the route's path, such as a service, an ID or a status.
 type listing struct {
 	*request
 	nodes     []catalog.Node      // sorted by name; none in a read of one service
@@ -66,7 +67,8 @@ func (l *listing) health() answer {
 	}), toHealthJSON))
 }
 
-// checks returns the checks that the filter selects, and that have a status; "" stands for any.
+// checks returns the health checks that the filter selects and that have the given status. The status "" stands for
+// any.
 func (l *listing) checks(status string) (list []checkJSON) {
 	add := func(checks []checkJSON) {
 		for _, c := range checks {
@@ -182,6 +184,8 @@ var healthStatuses = map[catalog.Status]int{
 	inMaintenance:    http.StatusServiceUnavailable,
 }
 
+// healthAnswer answers with body, or with only the health of the worst instance if the caller asks for text. The HTTP
+// status stands for that health.
 func (l *listing) healthAnswer(body any, worst summaryJSON) answer {
 	a := jsonAnswer(body)
 	if l.query.Get("format") == "text" || strings.HasPrefix(l.header.Get("Accept"), "text/plain") {

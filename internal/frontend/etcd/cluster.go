@@ -13,7 +13,7 @@ import (
 )
 
 // clusterService implements etcd's Cluster service. Its members are the client services that offer etcd's API. A member
-// is Away while it is not running.
+// that is not running stays listed, with the field Away set.
 type clusterService struct {
 	*Server
 	pb.UnimplementedClusterServer

@@ -102,7 +102,8 @@ type gatewayRequest struct {
 	link    *budget.Link
 	maxWait time.Duration
 
-	sent    int64 // the number of messages sent; only the call uses this field
+	sent int64 // the number of messages that the call has sent; only the call uses this field
+	// written counts the messages that the gateway has flushed, and flushed signals each flush.
 	written atomic.Int64
 	flushed chan struct{}
 }

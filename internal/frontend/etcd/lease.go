@@ -29,7 +29,8 @@ const renewalBatch = 512
 type leaseService struct {
 	*Server
 	pb.UnimplementedLeaseServer
-	// lastID counts from a random id. Leases are listed by id, and etcd's tests expect them in the order of the grants.
+	// lastID is the id of the last lease granted without a caller's id. It counts up from a random id, because leases
+	// are listed by id, and etcd's tests expect them in the order of the grants.
 	lastID atomic.Uint64
 }
 
@@ -65,6 +66,7 @@ func (s *leaseService) LeaseRevoke(ctx context.Context, r *pb.LeaseRevokeRequest
 	return &pb.LeaseRevokeResponse{Header: s.header(result.Revision)}, nil
 }
 
+// LeaseKeepAlive implements pb.LeaseServer. It renews the leases of all requests that are waiting with one command.
 func (s *leaseService) LeaseKeepAlive(stream pb.Lease_LeaseKeepAliveServer) error {
 	ctx := stream.Context()
 	// Most streams have one request, so the channel gets a buffer only when a second request arrives.

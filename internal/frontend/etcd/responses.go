@@ -84,7 +84,8 @@ func deleteResponse(header *pb.ResponseHeader, r *kv.Response) *pb.DeleteRangeRe
 	return &pb.DeleteRangeResponse{Header: header, Deleted: int64(r.Count), PrevKvs: keyValues(r.KVs)}
 }
 
-// txnResponse converts the result of a transaction. The header of each operation has the revision after it.
+// txnResponse converts the result of a transaction. The header of each operation has the revision after that operation:
+// the previous revision up to the first operation that changes a key, and the new revision from there on.
 func txnResponse(header *pb.ResponseHeader, t *kv.Txn, r *kv.Result) *pb.TxnResponse {
 	var w txnConverter
 	out := w.response(t, &kv.TxnResponse{Succeeded: r.Succeeded, Responses: r.Responses})

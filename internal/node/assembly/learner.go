@@ -99,9 +99,11 @@ func (r *instance) writableBytes(dir string) (int64, error) {
 	return space.Free - learnerReserveBytes, err
 }
 
-// withClusterCheck wraps admit, so that a learner whose disk belongs to a cluster gets no messages of other clusters.
-// The role has no identity of its own. It would adopt any cluster that the acceptors report, and apply that cluster's
-// log to its state. The returned function is called in the loop.
+// withClusterCheck wraps admit, the check of incoming messages, so that a learner whose disk belongs to a cluster gets
+// no messages of other clusters. The role has no identity of its own. It would adopt any cluster that the acceptors
+// report, and apply that cluster's log to its state. If a quorum of acceptors reports an unrelated cluster, the disk
+// refuses to adopt it, and that error ends the node (see refuseForeignCluster). The returned function is called in the
+// loop.
 func (l *learnerParts) withClusterCheck(admit func(paxos.Envelope) error) func(paxos.Envelope) error {
 	return func(e paxos.Envelope) error {
 		cluster := l.disk.Cluster()
@@ -174,7 +176,7 @@ const (
 	// An applied slot reaches the learner's disk within minSavesWithin. The save begins interimMargin before that.
 	minSavesWithin = time.Minute
 	interimMargin  = 15 * time.Second
-	// interimRate bounds what interim snapshots write on average, in bytes a second.
+	// interimRate bounds what interim snapshots, which are due by time, write on average, in bytes a second.
 	interimRate = 1 << 20
 )
 
@@ -217,6 +219,9 @@ const defaultSaveRate = 256 << 20
 
 // saveLast takes a snapshot when the learner is stopped. The next start then has nothing to replay, and the newest
 // writes outlive a loss of the acceptors. The log has them too, so a failure loses nothing. The loop must have ended.
+//
+// It saves nothing if the newest snapshot has all applied slots, if the learner has left its cluster, if the save would
+// exceed lastSnapshotLimit, or if the state machine is a program's own and keeps no disk of its own.
 func (r *instance) saveLast() {
 	keeper, l := r.learner.disk.Keeper, r.role.Learner
 	stats := keeper.Stats()
@@ -254,7 +259,7 @@ func every(ctx context.Context, period time.Duration, do func() error) error {
 	return everyOrOnSignal(ctx, period, nil, do)
 }
 
-// everyOrOnSignal is like every, but also calls do whenever a value arrives on now.
+// everyOrOnSignal is like every, but also calls do whenever a value arrives on signal.
 func everyOrOnSignal(ctx context.Context, period time.Duration, signal <-chan struct{}, do func() error) error {
 	timer := time.NewTimer(period)
 	defer timer.Stop()

@@ -23,7 +23,8 @@ import (
 	"paxos/paxos"
 )
 
-// These are the time limits for the stages of stopping a node.
+// These are the time limits for the stages of stopping a node. A leader has drainLimit to finish its open proposals.
+// After that, the users' open requests have requestsLimit to end.
 const (
 	drainLimit    = time.Second
 	requestsLimit = 2 * time.Second
@@ -40,7 +41,7 @@ type instance struct {
 	lives          *node.LivesFile // of an acceptor
 	learner        *learnerParts
 	space          spaceState
-	isolated       atomic.Bool // see isIsolated
+	isolated       atomic.Bool // peers answer its pings, but no stream opens; see isIsolated
 	role           routes.Role
 	hub            *transport.Hub
 	loop           *node.Loop
@@ -51,7 +52,7 @@ type instance struct {
 	addresses      *addressBook
 	listener       net.Listener
 	trace          *audit.Writer      // nil unless a test asks for it
-	restarts       chan *restartError // capacity 1
+	restarts       chan *restartError // requests to restart the node; capacity 1
 }
 
 func newInstance(s *config.Settings, o Options) *instance {

@@ -72,14 +72,16 @@ func (e Environment) writePeers(s *config.Settings, f peersFile) error {
 	return wal.WriteFile(e.Disk, filepath.Join(s.Data, peersName), append(text, '\n'))
 }
 
-// isMoved reports whether f was written at an address other than here. The directory may then belong to another
-// cluster, and contacting its addresses would make this node serve that cluster's data at this address.
+// isMoved reports whether f was written while the node had another address than here, its present one. The directory
+// may then belong to another cluster, and contacting its addresses would make this node serve that cluster's data at
+// this address.
 func (f peersFile) isMoved(here string) bool { return f.Address != "" && f.Address != here }
 
 func (f peersFile) addresses() []string { return slices.Compact(slices.Sorted(maps.Values(f.Members))) }
 
-// currentMembers returns the addresses of the acceptors and learners that are alive in other processes. It adds the
-// last known address of each other node that c lists, or of all other nodes in f if c is nil.
+// currentMembers returns the gossip addresses of the acceptors and learners that are alive in other processes, and
+// reports whether there are any. It adds the last known address of each other node that c lists, or of all other nodes
+// in f if c is nil.
 func (f peersFile) currentMembers(c *paxos.Configuration, g *gossip.Gossip) (members map[paxos.NodeID]string,
 	anyAlive bool) {
 	members = map[paxos.NodeID]string{}
@@ -132,7 +134,9 @@ func (r *instance) rememberLives(ctx context.Context) {
 	}
 }
 
-// updatePeers writes the peersFile if it differs from stored, and then updates stored.
+// updatePeers writes the peersFile if it differs from stored, and then updates stored. here is the node's address. The
+// file of a directory that has moved (see isMoved) stays as it is until an acceptor or a learner of another process is
+// alive.
 func (r *instance) updatePeers(stored *peersFile, here string) error {
 	s, process := r.settings, r.gossip.Lineage()
 	if own := r.cluster.Load(); own == nil || *own != process.Cluster || r.gossip.AmongStrangers() {
@@ -151,12 +155,12 @@ func (r *instance) updatePeers(stored *peersFile, here string) error {
 	return nil
 }
 
-// rememberOrigin saves the origin of a node whose disk is blank. If that node crashed just after it has joined a
-// recovered cluster, it would otherwise be a stranger to all nodes that have not joined yet.
+// rememberOrigin saves the origin (peersFile.Origin) of a node whose disk is blank. If that node crashed just after it
+// has joined a recovered cluster, it would otherwise be a stranger to all nodes that have not joined yet.
 func (r *instance) rememberOrigin() error {
 	origin := r.lineage().Origin
 	if r.cluster.Load() != nil || origin.IsZero() {
-		return nil // rememberPeers does it
+		return nil // rememberPeers saves the origin once the node has a cluster
 	}
 	return r.writePeers(r.settings, peersFile{Origin: origin})
 }

@@ -25,8 +25,8 @@ const (
 )
 
 // An acceptor needs a fixed amount of room, not a share of the disk, so only the last countedBytes of a large file
-// system count. The disk is full when less than a tenth of that is free: 256 MiB, or a tenth of the file system if that
-// is less.
+// system count. The disk is full when less than a tenth of the counted bytes is free: 256 MiB, or a tenth of the file
+// system if that is less.
 const countedBytes = 2560 << 20
 
 // A log is truncated early if the disk is earlyPercent full, and the log takes logPercent of it.
@@ -47,7 +47,8 @@ type diskLimit struct {
 
 func (m diskLimit) percent() float64 { return float64(m.used) / float64(max(m.size, 1)) * 100 }
 
-// nearestLimit returns the limit that is closer to being reached: the journal's own or the file system's.
+// nearestLimit returns the limit that is closer to being reached: the journal's own or the file system's. journal is
+// the journal's size in bytes, and limit is --disk-limit-bytes, or 0 for none.
 func nearestLimit(journal, limit int64, files wal.Space) diskLimit {
 	m := diskLimit{used: journal, size: limit}
 	size := min(files.Used+files.Free, countedBytes)
@@ -84,6 +85,7 @@ func (s *spaceState) update(m diskLimit, isLastSegment bool) bool {
 }
 
 // shouldTruncate reports whether the journal is what fills the disk, so that truncating it early would free room.
+// segment is the size of one of the journal's files, in bytes.
 func shouldTruncate(m diskLimit, full bool, journal wal.Stats, segment int64) bool {
 	if journal.DiskBytes <= minSegments*segment {
 		return false
@@ -91,9 +93,9 @@ func shouldTruncate(m diskLimit, full bool, journal wal.Stats, segment int64) bo
 	return full || m.percent() >= earlyPercent && float64(journal.DiskBytes) >= float64(m.size)*logPercent/100
 }
 
-// withSpaceCheck wraps admit, and refuses proposals that do not fit in the journal. A fast disk can fill its last
-// segment between two checks of watchSpace, and a slot that no acceptor has room for would block the deletes behind it.
-// So reaching the last segment triggers a check at once.
+// withSpaceCheck wraps admit, the check of incoming messages, so that it also refuses proposals that do not fit in the
+// journal. A fast disk can fill its last segment between two checks of watchSpace, and a slot that no acceptor has room
+// for would block the deletes behind it. So reaching the last segment triggers a check at once.
 func (r *instance) withSpaceCheck(admit func(paxos.Envelope) error) func(paxos.Envelope) error {
 	r.space.checkNow = make(chan struct{}, 1)
 	return func(e paxos.Envelope) error {
@@ -168,8 +170,8 @@ func (e Environment) withCause(err error, dir string) error {
 	return err
 }
 
-// whyFull returns a sentence that says what is full, and the remedy. If the log is short, other files fill the disk,
-// and deleting keys frees nothing.
+// whyFull returns a sentence that says what is full, and the remedy. truncate is the result of shouldTruncate. If it is
+// false, other files fill the disk, and deleting keys frees nothing of the journal.
 func (e Environment) whyFull(m diskLimit, d *api.Disk, journal int64, truncate bool) string {
 	what := fmt.Sprintf("the journal in %s has %d of the %d bytes that --disk-limit-bytes allows", d.Path, d.Used, d.Size)
 	if m.isFileSystem {
@@ -250,7 +252,8 @@ func (o Options) awaitRoom(ctx context.Context, s *config.Settings, cause error)
 // learnerReserveBytes is how many bytes of its disk a learner leaves to others.
 const learnerReserveBytes = wal.SpareBytes / 4
 
-// watchSnapshotRoom makes the learner retry a snapshot that did not fit, as soon as the disk has more room.
+// watchSnapshotRoom makes the learner retry a snapshot that did not fit, as soon as the disk has at least
+// learnerReserveBytes more room than at that failure.
 func (r *instance) watchSnapshotRoom(ctx context.Context) {
 	_ = every(ctx, roomEvery, func() error {
 		if !r.learner.disk.Keeper.Stats().NoRoom {

@@ -27,8 +27,9 @@ func (r *instance) trackVersion(ctx context.Context) error {
 	return nil
 }
 
-// syncVersion writes the cluster's version to the disk. A learner also passes its version to the other nodes, and
-// checks whether the version should be raised after an upgrade.
+// syncVersion writes the cluster's version to the disk. A learner also passes its version to the other nodes, through
+// the hub, and tells its node.Raiser which versions they can read. The Raiser decides whether to raise the version
+// after an upgrade.
 func (r *instance) syncVersion(ctx context.Context) error {
 	if err := r.hub.NewerVersionError(); err != nil {
 		return err
@@ -73,9 +74,9 @@ func (r *instance) raiseDisk(ctx context.Context, version paxos.Number) (err err
 	return err
 }
 
-// readableVersions returns the newest version that each member, proposer and client service can read, or 0 for a node
-// that has no stream to this node. paxos.Reads is this node's own. The function opens the missing streams
-// (EnsureStream), whose handshakes also tell the nodes the cluster's version.
+// readableVersions returns the newest version that each member, and each recently seen proposer and client service, can
+// read. It is 0 for a node that has no stream to this node, and paxos.Reads for this node itself. The function opens
+// the missing streams (EnsureStream), whose handshakes also tell the nodes the cluster's version.
 func (r *instance) readableVersions() map[paxos.NodeID]paxos.Number {
 	c := cmp.Or(r.configuration(), r.settings.Seeds().Unformed())
 	found := slices.Concat(r.gossip.Of(paxos.ProposerRole), r.gossip.Of(paxos.ClientRole))
@@ -94,7 +95,7 @@ func (r *instance) readableVersions() map[paxos.NodeID]paxos.Number {
 // cannot read the next version, the result names that node, and nothing is proposed.
 func (r *instance) raiseNow(ctx context.Context) (api.ClusterVersion, error) {
 	raiser := r.learner.raiser
-	version, err := r.awaitVersion(ctx, paxos.OldestVersion) // see raiseOldCluster
+	version, err := r.awaitVersion(ctx, paxos.OldestVersion) // raiseOldCluster first brings the cluster to this version
 	if err != nil {
 		return *raiser.Status(), err
 	}

@@ -27,8 +27,8 @@ const (
 	unchangedHint = "nothing was changed; "
 )
 
-// surveyAcceptors makes the learner ask all acceptors, and waits up to surveyLimit for their answers. It returns the
-// survey's number.
+// surveyAcceptors makes the learner ask all acceptors about their disks, and waits up to surveyLimit for their answers.
+// It returns the survey's number, by which the learner finds those answers.
 func (s *Server) surveyAcceptors(ctx context.Context) (surveyID paxos.Number, err error) {
 	l, known := s.Learner, false
 	if err := s.inspectWhileBusy(ctx, func() { surveyID, known = l.Survey(), l.Known().Done() }); err != nil {
@@ -60,6 +60,7 @@ func (s *Server) Membership(ctx context.Context) (api.Membership, error) {
 	return s.membership(ctx, surveyID)
 }
 
+// membership returns the learner's view of the members, with the disks that have answered the given survey.
 func (s *Server) membership(ctx context.Context, surveyID paxos.Number) (api.Membership, error) {
 	m := api.Membership{Holders: []paxos.NodeID{}, Running: []paxos.NodeID{}, Disks: []api.SeenDisk{}}
 	if err := s.inspectWhileBusy(ctx, func() {
@@ -147,9 +148,9 @@ func (s *Server) FullDisks(ctx context.Context, ids []paxos.NodeID) (full []paxo
 	return full
 }
 
-// plan returns the command for a change of members. It must be called in the loop. request.Base is the slot of the
-// configuration that the caller expects. If the change is already done, plan succeeds whatever that base is, because
-// the first answer may have been lost.
+// plan returns the command for a change of members, or reports that the change is already done. It must be called in
+// the loop. request.Base is the slot of the configuration that the caller expects. If the change is already done, plan
+// succeeds whatever that base is, because the first answer may have been lost.
 func (s *Server) plan(request *api.MemberChange, surveyID paxos.Number) (change paxos.Configure, done bool, err error) {
 	if why := s.Behind(); why != "" {
 		return change, false, serve.BehindError(why)
@@ -190,7 +191,8 @@ func (s *Server) checkMachines(request *api.MemberChange) error {
 	return nil
 }
 
-// propose proposes a change repeatedly until the configuration has changed.
+// propose proposes a change repeatedly until the configuration has changed. It returns paxos.ErrOtherBase if another
+// change was chosen instead.
 func (s *Server) propose(ctx context.Context, change *paxos.Configure, timeout time.Duration) error {
 	ctx, cancel := context.WithTimeout(ctx, timeout)
 	defer cancel()
@@ -262,6 +264,8 @@ func (s *Server) postRetire(c *gin.Context) error {
 	return httpio.Reply(c, http.StatusOK, map[string]any{"node": s.Settings.ID})
 }
 
+// postRecover performs one step of paxosctl recover. With "leave", the node leaves its cluster for good. With "join",
+// it sets its files aside and joins the new cluster.
 func (s *Server) postRecover(c *gin.Context) error {
 	var request api.RecoveryStep
 	if err := httpio.ReadJSON(c, httpbase.SmallRequestBytes, &request, recoverHint); err != nil {

@@ -31,8 +31,9 @@ func stubOf(body []byte) []byte {
 	return binary.BigEndian.AppendUint64(nil, uint64(len(body))<<32|uint64(crc32.Checksum(body, castagnoli)))
 }
 
-// abridge returns m with stubs in place of the bodies that the stream's peer already has, if the result is small.
-// Otherwise it returns m unchanged.
+// abridge returns m with stubs in place of the bodies that the stream's peer already has: those that came from the
+// client service of the peer's machine. It returns m unchanged if the slots were sent before, if the result would still
+// exceed minWindow, or if a real body has the length of a stub.
 func (s *stream) abridge(m queuedMessage, accept paxos.Accept) queuedMessage {
 	if accept.Proposals[0].Slot <= s.highestSlot {
 		return m

@@ -12,7 +12,9 @@ import (
 	"paxos/internal/store"
 )
 
-// job is one probe of a check, a removal of its instance, or both. A check has one job at a time.
+// job is one probe of a health check, a removal of its instance, or both. A check has one job at a time. The checker is
+// the client service that runs the health checks. It removes an instance whose check has been critical for
+// Check.RemoveAfter.
 type job struct {
 	*checkerTerm
 	instance  *Instance
@@ -22,7 +24,8 @@ type job struct {
 	manyHosts bool // whether the checker probes several hosts
 }
 
-// startJob starts a probe or a removal if one is due.
+// startJob starts a job for the check with the index at in i.Checks, if a probe or a removal is due and the check has
+// no job yet. An instance in maintenance is never removed.
 func (t *checkerTerm) startJob(ctx context.Context, i *Instance, at int, state *checkState, manyHosts bool) {
 	c, now := i.Checks[at], time.Now()
 	removeAfter := max(c.RemoveAfter, t.timing.minRemoveAfter)
@@ -106,7 +109,7 @@ func (j *job) record(ctx context.Context, c Check, result Result) {
 }
 
 // remove removes the instance. If the instance has probes and the checker probes several hosts, remove does nothing
-// unless one of these hosts has answered lately.
+// unless one of these hosts has answered lately. Otherwise the checker is probably cut off itself.
 func (j *job) remove(ctx context.Context) {
 	i := j.instance
 	if j.manyHosts && slices.ContainsFunc(i.Checks, Check.isProbe) &&

@@ -24,42 +24,47 @@ const (
 	compactWait = time.Second
 )
 
-// feeds has the feeds of one node. Each user who watches has a feed, because a learner returns only the events that the
-// user may read.
+// feeds has the feeds of one node. Each user who watches has a feed of their own, because a learner returns only the
+// events that the user may read.
 type feeds struct {
 	mu     sync.Mutex
 	byUser map[kv.Identity]*feed
 	count  int // the number of watchers in all feeds
 }
 
-// A feed polls a learner for all events, keeps the recent ones, and queues the watchers that they affect. It never
-// waits for a watcher: a slow watcher reads the history at a learner until it has caught up with the recent events.
+// A feed polls a learner for all events, keeps the recent ones, and queues the watchers that they affect, so that each
+// watcher's goroutine delivers them. It never waits for a watcher: a slow watcher reads the history at a learner until
+// it has caught up with the recent events.
+//
+// If the learners keep their values on disk, loading a value is costly. The feed then asks only for the values that its
+// watchers want (see wanted.go).
 type feed struct {
 	store *Store
 	user  kv.Identity
 	ctx   context.Context // ends with the feed
 	stop  context.CancelFunc
-	sets  int // the number of WatchSets (a goroutine's watchers) that use it; guarded by feeds.mu
+	sets  int // the number of WatchSets (the watchers that one goroutine serves) that use the feed; guarded by feeds.mu
 
-	mu            sync.Mutex // guards the rest, and the feed's watchers and sets
+	mu            sync.Mutex // guards the fields below, and the feed's watchers and WatchSets
 	caller        store.Caller
 	err           error        // why the feed has ended
 	revision      kv.Revision  // the feed has all events up to this revision
 	usersRevision uint64       // the revision of the users under whose rights events were read
 	firstRecent   kv.Revision  // recent has all events from this revision on
 	learner       paxos.NodeID // the learner that answered last
-	recent        []batch
-	bytes         int
-	reserved      budget.Hold               // the memory reserved for recent
-	keys          map[kv.Span]*watcherGroup // watchers of one key
-	ranges        map[kv.Span]*watcherGroup
-	waiting       map[*WatchSet]bool // woken at the next revision, whichever keys it changes
-	advanced      chan struct{}      // if not nil, it is closed at the next revision
+	// recent holds the latest events, oldest first, and bytes is their size.
+	recent   []batch
+	bytes    int
+	reserved budget.Hold               // the memory reserved for recent
+	keys     map[kv.Span]*watcherGroup // the watchers of a single key; ranges has all others
+	ranges   map[kv.Span]*watcherGroup
+	waiting  map[*WatchSet]bool // woken at the next revision, whichever keys it changes
+	advanced chan struct{}      // if not nil, it is closed at the next revision
 
 	onDisk          bool          // a learner has reported that values are on disk
-	wanted          *query.Wanted // whose values to load; nil until a poll with onDisk
+	wanted          *query.Wanted // the keys whose values the learner must load; nil until a poll with onDisk
 	watchers        int
-	removedWatchers int // since wanted was last rebuilt
+	removedWatchers int // the number of watchers removed since wanted was last rebuilt
 }
 
 // batch holds the events of whole revisions. It never changes.
@@ -76,7 +81,8 @@ type watcherGroup struct {
 	queuedAt kv.Revision // the first revision of the last batch that affected them
 }
 
-// joinFeed returns the caller's feed. A new feed begins after the revision of the answer.
+// joinFeed returns the caller's feed, and starts it if there is none. A new feed begins after the revision of the
+// answer after. The caller must call leave when it no longer needs the feed.
 func (s *Store) joinFeed(by store.Caller, after *query.Answer) *feed {
 	s.feeds.mu.Lock()
 	defer s.feeds.mu.Unlock()
@@ -106,6 +112,7 @@ func (s *Store) joinFeed(by store.Caller, after *query.Answer) *feed {
 	return f
 }
 
+// leave undoes one joinFeed. The feed stops when its last WatchSet has left.
 func (f *feed) leave() {
 	f.store.feeds.mu.Lock()
 	defer f.store.feeds.mu.Unlock()
@@ -122,11 +129,12 @@ func (f *feed) unregister() {
 	}
 }
 
+// run polls and applies the answers, until a poll fails or the feed is stopped.
 func (f *feed) run() {
 	defer f.reserved.Release()
 	for limit := f.store.node.CutOffAfter(); ; {
 		a, wanted, err := f.poll(limit)
-		if err == nil && f.missesValues(a.Events, wanted) { // otherwise a new watcher must read the history
+		if err == nil && f.missesValues(a.Events, wanted) { // poll again, to spare a new watcher the history
 			a, wanted, err = f.poll(limit)
 		}
 		if err != nil {
@@ -138,8 +146,10 @@ func (f *feed) run() {
 	}
 }
 
-// limitAfter returns how long the poll after an answer may take. A learner that can receive but not send still learns
-// for some seconds after the cut, so the limit shrinks with the time since a quorum last confirmed its state.
+// limitAfter returns how long the poll after the answer a may take before the node counts as cut off from the cluster.
+// A learner that can receive but not send still learns for some seconds after a network cut. So the limit shrinks with
+// the age of a, the time since a quorum last confirmed the learner's state, but never below two fifths of the full
+// limit.
 func (f *feed) limitAfter(a *query.Answer) time.Duration {
 	full := f.store.node.CutOffAfter()
 	if age := AgeOf(a); age != unknownAge {
@@ -153,7 +163,7 @@ func (f *feed) limitAfter(a *query.Answer) time.Duration {
 func (f *feed) poll(limit time.Duration) (query.Answer, *query.Wanted, error) {
 	options := queryOptions{fresh: Serializable, timeout: RetryLimit, lackedSlot: new(atomic.Bool)}
 	ctx, cancel := f.store.contextUntilCutOff(f.ctx, func() time.Duration {
-		if options.lackedSlot.Load() { // a learner that is merely slow would have had a new revision
+		if options.lackedSlot.Load() { // it lacks a slot; a merely slow learner would have had a new revision
 			return min(limit, f.store.node.BehindAfter())
 		}
 		return limit
@@ -218,7 +228,8 @@ func (f *feed) applyAnswer(a *query.Answer, wanted *query.Wanted) {
 	}
 }
 
-// addBatch adds a batch, and drops old ones. A feed keeps fewer as the budget fills, because each user has a feed.
+// addBatch adds a batch to the recent events, and drops old ones. Each user has a feed, so a feed keeps no more than a
+// quarter of the free memory in its account. The newest batch always stays.
 func (f *feed) addBatch(b batch) {
 	f.reserved.Force(int64(b.bytes))
 	_, free := f.reserved.Account.Room()
@@ -289,6 +300,7 @@ func (f *feed) groupsOf(span kv.Span) map[kv.Span]*watcherGroup {
 	return f.ranges
 }
 
+// add adds a watcher to the group of its span. The caller must hold f.mu.
 func (f *feed) add(w *Watcher) {
 	groups := f.groupsOf(w.Span)
 	g := groups[w.Span]
@@ -302,6 +314,7 @@ func (f *feed) add(w *Watcher) {
 	}
 }
 
+// remove removes a watcher from its group. The caller must hold f.mu.
 func (f *feed) remove(w *Watcher) {
 	f.watchers, f.removedWatchers = f.watchers-1, f.removedWatchers+1
 	groups := f.groupsOf(w.Span)

@@ -65,7 +65,7 @@ type Store struct {
 	feeds    feeds
 	shared   sharedReads
 	tooLarge tooLargeReads
-	probes   singleflight.Group // see reachesQuorum
+	probes   singleflight.Group // lets concurrent calls of reachesQuorum share one probe
 }
 
 // New makes a store.
@@ -182,7 +182,7 @@ func isRefusal(e *serve.Error) bool {
 // fit into memory.
 func (s *Store) Ask(ctx context.Context, by store.Caller, fresh Freshness, q *query.Query) (query.Answer, error) {
 	a, err := s.askWithinMemory(ctx, by, fresh, q)
-	if err != nil && fresh != Linearizable && CodeOf(err) == kv.FailFuture { // another node may have served it
+	if err != nil && fresh != Linearizable && CodeOf(err) == kv.FailFuture { // another node may have that revision
 		a, err = s.askWithinMemory(ctx, by, Linearizable, q)
 	}
 	if s.node.Audit != nil && !by.Unaudited {
@@ -257,8 +257,9 @@ func (s *Store) Do(ctx context.Context, by store.Caller, command any) (kv.Result
 	return result.Result, err
 }
 
-// Txn submits a transaction, or asks a learner if the transaction only reads. Simple puts are sent as a kv.Txn, which
-// may be bundled with concurrent puts. Anything else is sent as a kv.Flat, the transaction of etcd and Consul.
+// Txn submits a transaction, or asks a learner if the transaction only reads. Simple puts, which have no condition, are
+// sent as a kv.Txn, which may be bundled with concurrent puts. Anything else is sent as a kv.Flat, the transaction of
+// etcd and Consul.
 func (s *Store) Txn(ctx context.Context, by store.Caller, fresh Freshness, t kv.Txn) (kv.Result, error) {
 	if t.ReadsOnly() {
 		a, err := s.Ask(ctx, by, fresh, &query.Query{Kind: query.Read, Txn: kv.Flat{Txn: t}})
@@ -320,6 +321,8 @@ func (c *Call) Next(ctx context.Context) bool {
 	return attempt
 }
 
+// next implements Next. The first attempt uses a cached login if there is one, and otherwise logs in. A second attempt
+// follows only if the store has refused a cached login.
 func (c *Call) next(ctx context.Context) bool {
 	s := c.store
 	if !c.begun {

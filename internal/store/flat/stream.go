@@ -26,7 +26,11 @@ type Subscription struct {
 }
 
 // Stream is a subscription that has begun. It takes its events from the feed, the recent events that all of a user's
-// watchers at this node share, and has no buffer of its own. Its From advances with the events.
+// watchers at this node share, and has no buffer of its own. Its From, the first revision still to be sent, advances
+// with the events.
+//
+// If the subscription has Initial set, the stream begins with the initial keys: the keys that its span currently holds.
+// It sends them again whenever From has been compacted.
 type Stream struct {
 	Subscription
 	store        *Store
@@ -48,7 +52,7 @@ func (s *Store) Subscribe(ctx context.Context, sub Subscription) (*Stream, error
 	case w.From == 0:
 	case CodeOf(err) == kv.FailDenied, store.IsUnauthenticated(err),
 		err == nil && w.Resumed && w.From > w.status.Revision+1:
-		read.Freshness = store.Freshness{} // the right or the revision may be newer than that state
+		read.Freshness = store.Freshness{} // linearizable: the caller's right or From may be newer than that state
 		err = w.readStatus(ctx, read)
 	case err == nil && w.From > w.status.Revision:
 		// The watch waits for future events. Read with the caller's freshness, so that a node that is cut off refuses
@@ -95,8 +99,9 @@ func (w *Stream) laterRead(timeout time.Duration) store.Read {
 }
 
 // Follow sends events to a sink. It returns nil when ctx ends or the node stops, and a CutOffError when the node is cut
-// off. If the history no longer reaches back to From, the error has the code kv.FailCompacted; with Initial, only if
-// the initial keys are always compacted before their end.
+// off. If the history no longer reaches back to From, the error has the code kv.FailCompacted. With Initial, Follow
+// sends the initial keys again instead, and returns that error only if their revision keeps being compacted before all
+// of them are sent.
 func (w *Stream) Follow(ctx context.Context, to store.WatchSink) error {
 	ctx, cancel := w.store.node.WhileRunning(ctx)
 	defer cancel()
@@ -159,8 +164,8 @@ func (w *Stream) readPage(ctx context.Context, request kv.Range) (page kv.RangeR
 	return page, err
 }
 
-// sendChanges sends the feed's events until it fails. It sends progress at the start, while nothing changes, when the
-// feed has moved to another learner, and before a CutOffError.
+// sendChanges sends the feed's events until it fails. It also sends progress, the revision up to which all events have
+// been sent: at the start, while nothing changes, when the feed has moved to another learner, and before a CutOffError.
 func (w *Stream) sendChanges(ctx context.Context, to store.WatchSink) error {
 	set := w.store.NewWatchSet()
 	defer set.Close()
@@ -205,8 +210,9 @@ func (w *Stream) sendChanges(ctx context.Context, to store.WatchSink) error {
 	return ctx.Err()
 }
 
-// sendParts sends the revision whose first part is d. Its error has no code, because nothing may follow half a
-// revision. The reader learns the cause when it resumes.
+// sendParts sends a revision that is too large for memory in parts, of which d is the first. If the watch ends between
+// two parts, the error has no code, because nothing may follow half a revision. The reader learns the cause when it
+// resumes.
 func (w *Stream) sendParts(ctx context.Context, set *WatchSet, d *Delivery, to store.PartSink) error {
 	for {
 		err := to.Part(w.filter(d.Events), !d.More)

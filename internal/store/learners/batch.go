@@ -7,8 +7,8 @@ import (
 )
 
 // FindLocally looks up many keys in one state of the learner in this process, which costs far less than a Query for
-// each. It reports false if this node prefers another learner, or if the lookup fails. The caller must then leave keys
-// alone, and use Query, which tries the other learners and explains a failure.
+// each. It stores the results in keys. It reports false if this node prefers another learner, or if the lookup fails.
+// The caller must then leave keys alone, and use Query, which tries the other learners and explains a failure.
 func (c *Client) FindLocally(read store.Read, keys []store.KeyRead) (store.Source, bool) {
 	ranking := c.ranking()
 	l := ranking.choose(nil)
@@ -20,7 +20,7 @@ func (c *Client) FindLocally(read store.Read, keys []store.KeyRead) (store.Sourc
 		return store.Source{}, false
 	}
 	if read.Timeout = c.Timeout(read.Timeout); len(ranking.learners) > 1 {
-		read.Timeout = max(read.Timeout/2, time.Millisecond) // as in ask, the others get the other half
+		read.Timeout = max(read.Timeout/2, time.Millisecond) // as in ask, leave half of the time for the other learners
 	}
 	preempt := c.beginRequest(l)
 	defer l.endRequest()

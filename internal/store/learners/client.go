@@ -44,19 +44,21 @@ type Client struct {
 	// IsDead reports whether gossip considers a node dead. The address book must signal each change. IsDead may be nil.
 	IsDead func(paxos.NodeID) bool
 
-	served     *metrics.OpenCounts // answers, by learner; may be nil
-	book       AddressBook
-	dialer     tlsnet.Dialer
-	requests   *http.Transport
+	served   *metrics.OpenCounts // counts the answers, by learner; may be nil
+	book     AddressBook
+	dialer   tlsnet.Dialer
+	requests *http.Transport
+	// queryLimit bounds the query requests that are open at once (see maxConcurrentQueries).
 	queryLimit *budget.Account
-	closed     context.Context // ends the probes
+	closed     context.Context // ends at Close, and with it the health probes and the connections
 	close      context.CancelFunc
 
 	// failingSince is the start of the first health probe that found a new failure. It is nil if a probe has succeeded
 	// since.
 	failingSince atomic.Pointer[time.Time]
 
-	mu     sync.Mutex // held while a ranking is made
+	mu sync.Mutex // held while a ranking is made
+	// ranked lists the learners in the order in which this node prefers them.
 	ranked atomic.Pointer[ranking]
 }
 

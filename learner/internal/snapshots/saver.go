@@ -29,8 +29,9 @@ var bytesPerThrottledTick = [maxUnsaved + 1]int{throttleBacklog: 384 << 10, thro
 
 // Throttling begins at a backlog of throttleBacklog. At that level there is a grace: up to maxGraceSnapshots further
 // snapshots may become due without adding to the backlog. With the default tick, that leaves nine seconds for the first
-// save of values on disk, which has 256 MiB. The log of these snapshots may take 1/graceDivisor of maxUnsavedBytes, and
-// the learner can hold that twice: for the running save, and for the next.
+// save after the values have moved to disk, which writes 256 MiB. The grace ends early once the log applied during it
+// reaches 1/graceDivisor of maxUnsavedBytes. The learner can hold that much twice: for the running save, and for the
+// next.
 const (
 	throttleBacklog   = maxUnsaved - 2
 	maxGraceSnapshots = 4
@@ -39,8 +40,8 @@ const (
 
 // Saver decides when the keeper saves a snapshot. It saves one at a time, and queues at most one more.
 type Saver struct {
-	interval        int // ticks between two reports
-	maxUnsavedBytes int // 0 means no limit
+	interval        int // ticks between two reports of the snapshots to the acceptors
+	maxUnsavedBytes int // bytes of log that may be applied after a snapshot did not fit; 0 means no limit
 
 	kept   paxos.SnapshotSaved // the newest snapshot on disk
 	lost   paxos.Slot          // the slot of a state on disk that is too damaged to load
@@ -52,15 +53,15 @@ type Saver struct {
 	wantedAt int  // after a failure, the state is not frozen before this tick
 
 	interim   bool       // the snapshot that is wanted, queued or being written is an interim one
-	covered   paxos.Slot // the newest slot that a snapshot had, or was about to have, at the last tick
-	coveredAt int        // the last tick at which that slot changed, or was the last applied one
+	covered   paxos.Slot // the slot of the newest snapshot, saved or being written, as of the last tick
+	coveredAt int        // the last tick at which covered changed, or was the last applied slot
 
-	startAt   int // the queued snapshot waits for this tick
+	startAt   int // the queued snapshot waits for this tick; see Stagger
 	began     int // the tick at which the last save began
 	lastTicks int // how long the last save took
 
 	due              [maxUnsaved]paxos.Slot // the last slots at which a snapshot was due, oldest first
-	budgetUsed       int                    // bytes against the limit per tick; a large slot takes several ticks
+	budgetUsed       int                    // counted against bytesPerThrottledTick; a large slot takes several ticks
 	throttledTotal   int                    // bytes applied since the throttling began
 	graceUsed        int                    // snapshots since then that were not added to the backlog
 	bytesSinceNoRoom int                    // bytes of log applied since a snapshot did not fit
@@ -118,13 +119,14 @@ func (s *Saver) Queue(m paxos.SaveSnapshot) {
 	s.forced, s.interim, s.queued = false, false, &m
 }
 
-// RequestFreeze is like Queue, for a machine that may be unable to apply while a frozen (immutable) view of its state
-// is open. The caller freezes the state later, when TakeFreezeRequest reports that the keeper can write it at once, and
-// passes it to QueueFrozen.
+// RequestFreeze is like Queue, for a state machine that may be unable to apply while a frozen (immutable) view of its
+// state is open. The caller freezes the state later, when TakeFreezeRequest reports that the keeper can write it at
+// once, and passes it to QueueFrozen.
 func (s *Saver) RequestFreeze() { s.forced, s.interim, s.wanted = false, false, true }
 
-// IsInterimDue reports whether slots below the applied watermark next have been unsaved for after ticks, and no
-// snapshot is under way. Call it at each tick. If a snapshot did not fit, IsRetryDue decides instead.
+// IsInterimDue reports whether slots below the applied watermark next have been unsaved for at least the number of
+// ticks in after, and no snapshot is under way. Call it at each tick. If a snapshot did not fit, IsRetryDue decides
+// instead.
 func (s *Saver) IsInterimDue(next paxos.Slot, after, now int) bool {
 	if covered := max(s.kept.Newest(), s.saving); covered != s.covered || covered >= next-1 {
 		s.covered, s.coveredAt = covered, now
@@ -151,7 +153,7 @@ func (s *Saver) QueueFrozen(m paxos.SaveSnapshot) { s.queued = &m }
 // if a snapshot is already pending.
 func (s *Saver) Stagger(learners, now int) {
 	if s.queued == nil && !s.wanted && !s.forced {
-		// The others wait only digestTimeout for this learner's digest, which may have to settle a difference.
+		// The others wait only digestTimeout for this learner's digest, which may be needed to decide between theirs.
 		s.startAt = now + min(s.lastTicks*learners, digestTimeout/2)
 	}
 }
@@ -192,8 +194,8 @@ func (s *Saver) NoteSaved(m paxos.SnapshotSaved, now int) bool {
 	return true
 }
 
-// NoteNoView notes that the machine could not supply its state, or that the keeper has abandoned a snapshot for the
-// queued one.
+// NoteNoView notes that a save has ended without a snapshot: the state machine could not supply a view of its state, or
+// the keeper has abandoned the snapshot for the queued one. If none is queued, the state is frozen again after a delay.
 func (s *Saver) NoteNoView(now int) {
 	s.saving, s.wanted, s.wantedAt = 0, s.queued == nil, now+saveRetry*s.interval
 }
@@ -206,11 +208,12 @@ func (s *Saver) NoteNoRoom(now int) {
 // HasFailed reports whether the last snapshot did not fit.
 func (s *Saver) HasFailed() bool { return s.retryAt > 0 }
 
-// MayBeginExtra reports whether an extra snapshot may begin now.
+// MayBeginExtra reports whether an extra snapshot may begin now: one that is not due, but lets the acceptors truncate
+// their log earlier.
 func (s *Saver) MayBeginExtra(now int) bool { return s.saving == 0 && now >= s.retryAt }
 
-// IsRetryDue reports whether to retry a snapshot that did not fit, although nobody asks. The next regular one may be
-// days away.
+// IsRetryDue reports whether to retry a snapshot that did not fit, although no acceptor asks for one. The next regular
+// snapshot may be days away.
 func (s *Saver) IsRetryDue(now int) bool {
 	return s.HasFailed() && s.MayBeginExtra(now-saveRetryIdle*s.interval)
 }
@@ -274,7 +277,8 @@ func (s *Saver) IsThrottled() bool { return s.backlog() >= throttleBacklog }
 // applying up to maxUnsavedBytes, because only later slots can bring the deletions that make room.
 func (s *Saver) AwaitsKeeper() bool { return s.backlog() == maxUnsaved || s.AwaitsRoom() }
 
-// backlog returns how many snapshots of a state on disk are due and not saved, or 0 if waiting would not help.
+// backlog returns how many snapshots of a state on disk are due and not saved. It returns 0 if waiting would not help,
+// because no save is running or the last snapshot did not fit.
 func (s *Saver) backlog() (n int) {
 	if s.saving == 0 || s.HasFailed() {
 		return 0

@@ -36,7 +36,7 @@ func RequestsStream(c *gin.Context) bool {
 	return c.FullPath() == "/kv" && c.Request.Method == http.MethodGet && httpio.RequestsStream(c)
 }
 
-// GetKV is Keys.GetKV, but also opens a stream of reads.
+// GetKV answers GET /kv as Keys.GetKV does, unless the request asks for a stream of reads. Then it opens that stream.
 func (s *Server) GetKV(c *gin.Context) error {
 	if RequestsStream(c) {
 		return s.streams.Open(c)

@@ -68,8 +68,8 @@ func (s *Server) txnReader(found items) *kvjson.TxnReader {
 		Item: found.itemAt}
 }
 
-// checkShape refuses a body with more than --max-operations items in its lists, before it is decoded. The format of
-// the error takes that number.
+// checkShape refuses a body with more than --max-operations items in its lists, before it is decoded. format is the
+// text of that error, with a %d for the limit.
 func (s *Server) checkShape(b []byte, format string) error {
 	err := jsonlines.CheckShape(b, s.Node.Settings.MaxOperations)
 	if _, tooMany := errors.AsType[kv.SizeError](err); tooMany {
