@@ -14,8 +14,8 @@ import (
 // wire). The Client sends writes over a stream when it can, and falls back to HTTP.
 
 const (
-	// firstStreamedCommand is the number of the write or Get that opens a stream. A program that calls only once is faster
-	// with HTTP.
+	// firstStreamedCommand is the number of the write or Get that opens a stream. A program that calls only once is
+	// faster with HTTP.
 	firstStreamedCommand = 2
 	// frameMargin bounds the bytes of a frame besides the command's body and key.
 	frameMargin = 64

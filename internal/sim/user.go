@@ -18,9 +18,8 @@ type user struct {
 	seen        map[string]string // by key, the value it read last
 	lease       kv.LeaseID
 	lastPut     *call         // the last put that is known to be applied
-	answer      paxos.Message // the answer in flight, which answerer sent at the time departure
+	answer      paxos.Message // the answer in flight, which answerer sent
 	answerer    *process
-	departure   int64
 	idle        bool     // makes no more calls
 	onlyMachine *machine // if set, it calls no other machine
 	reader      bool     // it only reads
@@ -260,7 +259,7 @@ func (u *user) receiveAnswer(p *process, departure int64, e paxos.Envelope) {
 	if e.To != want || u.answer != nil || u.call.server != p {
 		return // the answer is for an abandoned try
 	}
-	u.answer, u.answerer, u.departure = e.Message, p, departure
+	u.answer, u.answerer = e.Message, p
 	u.w.events.schedule(departure+100, answerArrives, int32(u.number))
 }
 

@@ -21,8 +21,7 @@ type World struct {
 	rng        *rand.Rand
 	events     eventQueue
 	now        int64 // simulated time, in microseconds
-	until      int64
-	coreHealed bool // the first phase is over
+	coreHealed bool  // the first phase is over
 	healedAt   int64
 	served     [2]bool // whether a write, and a read, have succeeded since healedAt
 	allHealed  bool    // the second phase is over too
@@ -175,7 +174,6 @@ func (w *World) randomID() uint64 { return w.rng.Uint64() | 1<<40 }
 // runUntil runs the world until a time, until a checker finds a violation, or until done returns true. It reports
 // whether done returned true. done may be nil.
 func (w *World) runUntil(until int64, done func() bool) bool {
-	w.until = until
 	for len(w.events.heap) > 0 && w.events.heap[0].at <= until && len(w.objections) == 0 {
 		e := w.events.pop()
 		if e.at < w.now {

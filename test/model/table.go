@@ -29,12 +29,12 @@ func (k key) mixWith(salt uint64) key {
 func (k key) plus(o key) key { return key{k.hi + o.hi, k.lo + o.lo} }
 
 // mix64 is the finaliser of MurmurHash3, a permutation of 64-bit numbers.
-func mix64(cache uint64) uint64 {
-	cache ^= cache >> 33
-	cache *= 0xff51afd7ed558ccd
-	cache ^= cache >> 33
-	cache *= 0xc4ceb9fe1a85ec53
-	return cache ^ cache>>33
+func mix64(h uint64) uint64 {
+	h ^= h >> 33
+	h *= 0xff51afd7ed558ccd
+	h ^= h >> 33
+	h *= 0xc4ceb9fe1a85ec53
+	return h ^ h>>33
 }
 
 const (

@@ -71,7 +71,9 @@ func (s *Server) getNames(ctx context.Context, r *request) (answer, error) {
 		name, covered := kv.FlatName(keys[0].Key), 1
 		if at := strings.Index(name[len(r.name):], separator); at >= 0 && separator != "" {
 			name = name[:len(r.name)+at+len(separator)]
-			covered = sort.Search(len(keys), func(i int) bool { return !strings.HasPrefix(kv.FlatName(keys[i].Key), name) })
+			covered = sort.Search(len(keys), func(i int) bool {
+				return !strings.HasPrefix(kv.FlatName(keys[i].Key), name)
+			})
 		}
 		names, keys = append(names, name), keys[covered:]
 	}

@@ -49,9 +49,9 @@ func (r *Registry) runChecker(ctx context.Context) {
 		switch pause = emptyPause; {
 		case !needed:
 		case holder.Lease == 0 || holder.Value == string(r.Settings.ID): // no holder, or this node's earlier term
-			err = r.x(holder.Mod).serve(ctx)
+			err = r.newTerm(holder.Mod).serve(ctx)
 		case needsAssistants:
-			t := r.x(holder.Mod)
+			t := r.newTerm(holder.Mod)
 			t.isAssistant = true
 			err = t.serve(ctx)
 		default:
@@ -108,9 +108,9 @@ type checkState struct {
 	writtenAt time.Time // when a result was last written
 }
 
-// x returns a new term that has not begun. checkerKeyMod is the revision at which checkerKey was last seen to change.
+// newTerm returns a new term that has not begun. checkerKeyMod is the revision at which checkerKey was last seen to change.
 // The term's writes succeed only while the key stays unchanged.
-func (r *Registry) x(checkerKeyMod kv.Revision) *checkerTerm {
+func (r *Registry) newTerm(checkerKeyMod kv.Revision) *checkerTerm {
 	t := &checkerTerm{Registry: r, lease: flat.NewLeaseID(), keyUnchanged: modIs(checkerKey, checkerKeyMod),
 		allJobs: semaphore.NewWeighted(maxProbes), slowJobs: semaphore.NewWeighted(maxProbes / 2)}
 	t.lastAnswerAt.Store(&time.Time{})

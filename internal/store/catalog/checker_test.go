@@ -228,12 +228,12 @@ func TestRemovalNeedsCheckerKeyFinishedProbeAndRecentAnswer(t *testing.T) {
 		}
 		return s.find("a") == nil
 	}
-	if removes(t.Context(), s.x(elected-1), false) || s.Store.Revision() != elected {
+	if removes(t.Context(), s.newTerm(elected-1), false) || s.Store.Revision() != elected {
 		t.Fatal("a former checker has changed the instance")
 	}
 	reachable := s.Network
 	s.Network = network.New(unreachableSystem{reachable.System})
-	checker := s.x(elected)
+	checker := s.newTerm(elected)
 	checker.lastAnswerAt.Store(new(time.Now().Add(-time.Hour)))
 	if removes(t.Context(), checker, true) {
 		t.Fatal("a checker that has reached nobody for long has removed the instance")
@@ -255,7 +255,7 @@ func TestSilentHostsDoNotBlockOtherProbes(t *testing.T) {
 	server := httptest.NewServer(nil)
 	defer server.Close()
 	s.register("web", "a", Check{ID: "tcp", TCP: server.Listener.Addr().String(), Interval: time.Second})
-	checker, silent, answering := s.x(1), &checkState{}, &checkState{}
+	checker, silent, answering := s.newTerm(1), &checkState{}, &checkState{}
 	testutil.Must(t, checker.slowJobs.Acquire(t.Context(), maxProbes/2),
 		checker.allJobs.Acquire(t.Context(), maxProbes/2))
 	silent.wasSilent = true
@@ -273,7 +273,7 @@ func TestTermEndsWhenItsLeaseIsNotRenewed(t *testing.T) {
 	s.timing.lease = 40 * time.Millisecond
 	ctx, cancel := context.WithTimeout(t.Context(), testutil.Patience)
 	defer cancel()
-	if err := s.x(1).keepLease(ctx, flat.NewLeaseID(), time.Now()); err == nil {
+	if err := s.newTerm(1).keepLease(ctx, flat.NewLeaseID(), time.Now()); err == nil {
 		t.Error("keepLease succeeded for a lease that does not exist")
 	}
 }

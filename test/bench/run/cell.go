@@ -83,7 +83,8 @@ func (b *bench) measure(ctx context.Context, c report.Cell) (report.Result, erro
 	if len(r.Extra) > 0 {
 		b.logf("%s: %v", c, r.Extra)
 	}
-	if slices.Contains([]load.Op{largeStoreOp, listAndRenew, watchedReplace, sweepOp, catchUp, archivedBase}, load.Op(c.Op)) {
+	withoutRate := []load.Op{largeStoreOp, listAndRenew, watchedReplace, sweepOp, catchUp, archivedBase}
+	if slices.Contains(withoutRate, load.Op(c.Op)) {
 		return r, nil
 	}
 	if r.Idle > 0 {

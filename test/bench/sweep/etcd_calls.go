@@ -110,7 +110,8 @@ var storeCalls = []storeCall{
 			return errors.Join(lock.Lock(c), lock.Unlock(c))
 		},
 		func(c caller) error {
-			lock, err := c.ours.Lock(c, fmt.Sprint("lock", c.machine), client.OnLease(client.LeaseID(c.session.Lease())))
+			lease := client.OnLease(client.LeaseID(c.session.Lease()))
+			lock, err := c.ours.Lock(c, fmt.Sprint("lock", c.machine), lease)
 			if err != nil {
 				return err
 			}

@@ -153,7 +153,8 @@ func (a *keyAnswer) response(header http.Header) httpio.Response {
 }
 
 func noSuchKey(key string) *httpbase.ProblemDetails {
-	return httpbase.NewProblem("no-such-key", http.StatusNotFound, fmt.Sprintf("there is no key %q", storeio.Clip(key)), "")
+	detail := fmt.Sprintf("there is no key %q", storeio.Clip(key))
+	return httpbase.NewProblem("no-such-key", http.StatusNotFound, detail, "")
 }
 
 // rawResponse has the value as its body, and the key's other fields as headers.
