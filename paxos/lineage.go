@@ -10,10 +10,13 @@ import (
 // A recovery or a restore gives a running cluster a new id, and for a while nodes with both ids must find each other.
 // So a process keeps the id of its first cluster as its origin.
 //
-// Acceptors and learners keep the origin and the members' gossip addresses in peers.json. A node ignores these
-// addresses if its own address has changed, because the directory may then belong to another cluster. If the nodes that
-// a process is configured to join are strangers, it accepts no message and answers no read until it has met its own
-// cluster. If its own address has changed, it must meet that cluster at one of those configured nodes.
+// Acceptors and learners keep the origin and the members' gossip addresses in the file peers.json of their data
+// directory, so that they find their cluster after a restart.
+//
+// A process may be started with a directory of the wrong cluster. Two rules keep it from serving that cluster's data.
+// First, if its seeds, the addresses that it is configured to join, belong to another cluster, it accepts no message
+// and answers no read until it has met a process of its own cluster. Second, if the directory was last used at another
+// address, the process ignores the addresses in peers.json, and only a meeting at one of its seeds counts.
 type Lineage struct {
 	Cluster ClusterID `json:"cluster"`
 	Origin  ClusterID `json:"origin"` // equals Cluster unless the id has changed

@@ -22,8 +22,9 @@ import (
 // matches [ErrNotApplied] or [ErrUnknown]. A command may have 1 MiB, or as much as --max-value-bytes allows, and a
 // result 4 MiB.
 //
-// The result is that of this replica's state machine. If the machine is seconds late, it may be the result on which a
-// majority of the replicas agree. If it has stopped applying, the agreement of all reachable replicas is enough.
+// The result normally comes from this replica's state machine. If that machine is seconds behind, Propose may instead
+// return the result that a majority of the replicas report. If it has stopped applying commands, Propose also accepts a
+// result that all reachable replicas report, even if they are not a majority.
 func (r *Replica) Propose(ctx context.Context, command []byte) (result []byte, err error) {
 	return r.ProposeOnce(ctx, "", command)
 }
@@ -99,7 +100,10 @@ func (r *Replica) submit(ctx context.Context, p *proposal) (result []byte, err e
 			return bytes.Clone(a.result), a.err
 		case time.Until(deadline) < minAttemptTime && r.machineGuard.IsBusy() &&
 			time.Until(deadlineOf(ctx)) >= minAttemptTime:
-			deadline = deadlineOf(ctx) // the session opens only when the state machine has reached its first command
+			// The time is up, but the state machine is busy, and ctx allows more. The client service's session cannot
+			// open, and so cannot submit p, until the machine has applied the log up to the command that opens it. So
+			// extend the deadline.
+			deadline = deadlineOf(ctx)
 		case time.Until(deadline) < minAttemptTime:
 			return nil, a.err
 		default:
@@ -221,6 +225,7 @@ func answerAll(bundled []*proposal, e paxos.Envelope, err error) {
 	case err != nil:
 		common.err = unknownError(fmt.Errorf("%w: %w", ErrClosed, err))
 	case settled.Fate == paxos.FatePending:
+		// Only submitInternal gets this fate. Its command is chosen and needs no result, so the empty answer stands.
 	case failure == nil:
 		err := custom.EachResult(settled.Outcome.Result, func(status custom.Status, result []byte) {
 			if len(bundled) > 0 {

@@ -17,7 +17,8 @@ const (
 	configurationClaim                  // a configuration's At
 )
 
-// claimCheckers names the rule that a false claim of each kind violates.
+// claimCheckers has, for each kind of claim, the name under which a false claim is reported. A checker is one rule of
+// the audit, and objections.go lists their names.
 var claimCheckers = [...]string{leaderClaim: Watermark, hintClaim: Watermark, learnerClaim: Watermark,
 	floorClaim: BelowFloor, installClaim: AppliedChosen,
 	configurationClaim: Configuration}
@@ -67,6 +68,8 @@ func (j *Judge) runDeferredChecks() {
 		if at := j.firstNotChosen(c.below); at < c.below {
 			j.reportFalseClaim(c.by, kind, c.below, at)
 		} else {
+			// The slots were not all seen to be chosen, but votes that no trace shows may have chosen them. So do not
+			// object, and only record from which slot on the claims could not be checked.
 			j.notJudged.Watermark = j.chosenBelow
 		}
 	}

@@ -16,8 +16,9 @@ const (
 	Catalog Annotation = 'c'
 	// A Leased annotation is deleted when its lease ends, like any key.
 	Leased Annotation = 'l'
-	// A Public annotation has any text for its subject. Every user may read it, and write it in a Flat transaction (one
-	// from the etcd or Consul front end).
+	// A Public annotation is an exception to the rule on rights: its subject is any text, not a key, and needs no
+	// right. Every user may read such an annotation. Every user may also write it, but only in a Flat transaction (one
+	// from the etcd or Consul front end). Consul's sessions are stored in this way.
 	Public Annotation = 'p'
 	// An Owner annotation names the owner of the lease that it is attached to: only that user and Root may use the
 	// lease. OwnerKey returns the annotation's key. The kind has this meaning from cluster version paxos.OwnersVersion

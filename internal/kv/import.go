@@ -18,7 +18,7 @@ type Importer struct {
 }
 
 // NewImporter returns an importer of an empty state. The state has the newest cluster version that this program can
-// read.
+// read, paxos.Reads.
 func NewImporter() *Importer {
 	i := &Importer{view: new(newView())}
 	i.view.log.SetHeader(&rsm.Header{Version: paxos.Reads, Applied: 1}, &codec.Reader{})

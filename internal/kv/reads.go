@@ -37,8 +37,9 @@ func (v *View) readRange(r Range, deferred *Loads) (RangeResult, *Failure) {
 // keyValueBytes is about the size of a KeyValue. A list is allocated in advance only as far as the budget covers it.
 const keyValueBytes = 64
 
-// read executes a Range. It charges the budget for the keys that it visits and the bytes that it returns. If
-// remaining.flat is set, the read comes from the etcd or Consul front end, and skips the store's own keys.
+// read executes a Range. remaining is what the command may still spend, and read subtracts from it the keys that it
+// visits and the bytes that it returns. remaining also says who reads: its field flat is set for the etcd and Consul
+// front ends. Their reads skip the hidden keys, such as those of locks (see flat.go).
 func (s *store) read(r Range, remaining *budget) (RangeResult, *Failure) {
 	if fail := s.checkRevision(r.Revision); fail != nil {
 		return RangeResult{}, fail

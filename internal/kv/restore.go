@@ -138,6 +138,7 @@ func (a loadedStep) compare(b loadedStep) int {
 func (v *loader) readHeader(r *codec.Reader, format byte) error {
 	h := &v.header
 	if h.Version = paxos.FirstVersion; format > firstFormat {
+		// paxos.Reads is the newest cluster version that this release can read.
 		if h.Version = paxos.Number(r.Uint("version of the cluster")); h.Version > paxos.Reads {
 			return &paxos.NewerError{What: "the state", Version: h.Version}
 		}

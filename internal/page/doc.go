@@ -2,7 +2,8 @@
 //
 // The files are in internal/page/ui, the feed is gathered by internal/page/observe, and the scenes, which are scripted
 // demonstrations of Paxos, are in internal/page/scene. The page reads and writes keys through the ordinary routes, with
-// its user's token. Only the labels of votes, which show keys and values, need a check of rights here.
+// its user's token, so those routes check the user's rights. This package checks rights only for labels. A label is a
+// short description of the value that an acceptor has voted for in a slot, and shows a key and the start of its value.
 //
 // # The feed
 //
@@ -26,18 +27,19 @@
 //   - GET /ui/api/log: returns GET /slots of all acceptors and learners that answer, as rows.
 //   - GET /ui/api/slots/SLOT: returns the events of all nodes about one slot.
 //   - GET /ui/api/nodes/ID: returns that node's /view-logs.
-//   - GET /ui/api/values: returns GET /labels of all acceptors. A label whose keys you may not read has the verb
-//     hidden. 503 if no learner has applied the earlier slots.
+//   - GET /ui/api/values: returns GET /labels of all acceptors (see below). If you may not read a label's keys, the
+//     label has only its slot, its ballot and the verb "hidden". The status is 503 if your rights cannot be checked,
+//     because no learner has applied the slots before the newest label.
 //   - GET /ui/api/scenes: lists the scenes. obstacle says why one cannot play on this cluster.
 //   - POST /ui/api/hand/ID/MESSAGE: passes hold, release, prepare or accept on to a node. It returns the status, the
 //     answer, and the command for curl.
-//   - POST /ui/api/scenes/NAME: plays a scene, and streams an event step for each step. ?confirm allows it to delete a
-//     disk. Closing the stream ends the scene.
+//   - POST /ui/api/scenes/NAME: plays a scene, and streams a server-sent event named "step" for each of its steps. A
+//     scene that deletes a disk plays only with ?confirm. Closing the stream ends the scene.
 //   - POST /ui/api/next: continues a scene after a step with "waits":true.
 //   - POST /ui/api/faults: in a local cluster: kind is kill, pause or cut, of one node or machine, for 1 to 300 seconds
 //     (default 30).
 //   - DELETE /ui/api/faults: ends all faults.
 //
-// An acceptor's GET /labels takes from and limit (default 1, at most 16 slots). A label has slot, ballot, the verb and
-// key of the first command, 64 bytes of its value, and the number of more commands.
+// An acceptor's GET /labels takes from and limit (default 1, at most 16 slots). A label has slot, ballot, the verb
+// (such as put) and key of the first command, 64 bytes of its value, and the number of further commands in the slot.
 package page

@@ -97,6 +97,7 @@ func Decode(body []byte) (command any, err error) {
 	if err := r.End(ErrFormat); err != nil {
 		return nil, fmt.Errorf("%w: operation %d: %w", ErrUnknownCommand, body[1], err)
 	}
+	// paxos.Reads is the newest cluster version that this release can read.
 	if raise, ok := command.(Raise); ok && raise.Version > paxos.Reads {
 		return nil, &paxos.NewerError{What: "the log from here on", Version: raise.Version}
 	}

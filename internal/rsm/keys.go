@@ -69,7 +69,7 @@ func (t *table) Outcome(key string) (o paxos.Outcome, known bool) {
 
 // Repeat returns the outcome of a command whose key was used before; known is false for a new key. at has the command's
 // name (its session and sequence number) and its position in the log. The result is the first outcome under the new
-// name, or the verdict KeyReused if the body differs.
+// name, or the verdict KeyReused if the body differs. A key that was cancelled (verdict Burnt) matches any body.
 func (t *table) Repeat(key string, body []byte, at paxos.Outcome) (_ paxos.Outcome, known bool) {
 	l := &t.keyed[classOf(key)]
 	number, known := l.find(key)
@@ -93,8 +93,8 @@ func (m *Machine) Remember(k KeyNote) {
 	m.keyed[classOf(k.Key)].add(&k)
 }
 
-// RememberAgain is like Remember, but the key may have an earlier outcome. It treats that outcome and all older ones as
-// expired.
+// RememberAgain is like Remember, but the key may have an earlier outcome. If so, it first forgets that key and all
+// older keys of its class, as if they had expired, because keys can only be forgotten oldest first.
 func (m *Machine) RememberAgain(k KeyNote) {
 	class := classOf(k.Key)
 	l := &m.keyed[class]
@@ -133,7 +133,7 @@ func (m *Machine) dropKeys(n int) {
 // KeyTableFull describes a table that has no room for another user key.
 type KeyTableFull struct {
 	KeyAmount
-	ByLimit bool // the bound follows from Application.LimitBytes
+	ByLimit bool // the bound that was reached follows from Application.LimitBytes
 }
 
 // CheckKeyRoom returns nil if the table has room for key. Otherwise the application must refuse the command: to forget

@@ -37,6 +37,7 @@ const (
 	pageText = 64 << 10 // bytes
 )
 
+// page holds consecutive notes: the hashes of their keys, their headers, and their encodings one after another in text.
 type page struct {
 	hashes [pageSize]uint32
 	notes  [pageSize]noteHeader
@@ -140,7 +141,8 @@ func (l *ledger) key(number uint32) []byte {
 	return r.Bytes("idempotency key")
 }
 
-// find returns the number of a key's note.
+// find returns the number of a key's note. It begins at the newest note with the key's hash, and follows the links to
+// older notes with that hash as long as these are not forgotten.
 func (l *ledger) find(key string) (number uint32, known bool) {
 	if l.byHash == nil {
 		return l.search(key)
@@ -154,7 +156,8 @@ func (l *ledger) find(key string) (number uint32, known bool) {
 	return number, known
 }
 
-// search scans the newest pages first, because most queries are for recent keys. Half a million take a millisecond.
+// search is find for a frozen copy, which has no map. It scans the newest pages first, because most queries are for
+// recent keys. Scanning half a million hashes takes a millisecond.
 func (l *ledger) search(key string) (number uint32, known bool) {
 	hash := hashOf(key)
 	for n := len(l.pages) - 1; n >= 0; n-- {
@@ -238,6 +241,7 @@ func (l *ledger) drop() {
 	}
 }
 
+// freeze returns a read-only copy that shares the pages. It leaves out the map, which the original goes on changing.
 func (l *ledger) freeze() ledger {
 	f := *l
 	f.byHash = nil

@@ -15,8 +15,9 @@ type Application interface {
 	// slot with an unknown command has no effect at all.
 	Decode(commands []paxos.Command, traits []Traits) error
 	BeginSlot(*paxos.Entry)
-	// Execute applies the command at at.Position, and returns at with the result filled in. It must not change the
-	// result later. It passes this package's own commands to Machine.Perform.
+	// Execute applies the command c. The argument at is the command's outcome so far, with only its name, its slot and
+	// its position in the slot. Execute returns that outcome with the result filled in, and must not change the result
+	// later. It passes this package's own commands to Machine.Perform.
 	Execute(c *paxos.Command, at paxos.Outcome) paxos.Outcome
 	EndSlot()
 
@@ -36,11 +37,11 @@ type Traits struct {
 	PartKeys   ClassSet // the classes of the idempotency keys of those parts
 }
 
-// Options say when snapshots are due. All learners need the same options, or they take their snapshots at different
-// slots.
+// Options say when snapshots are due: after a number of bytes of log, and at fixed slots (see countTowardsSnapshot).
+// All learners need the same options, or they take their snapshots at different slots.
 type Options struct {
-	SnapshotBytes int    // of log between two snapshots, and more for a large state; default 256 MiB
-	SnapshotSlots uint64 // default 100,000
+	SnapshotBytes int    // bytes of log between two snapshots, which interval adjusts; default 256 MiB
+	SnapshotSlots uint64 // a snapshot is also due at each multiple of this slot number; default 100,000
 }
 
 // Machine applies the log to an Application. Only one goroutine may use it.
@@ -52,7 +53,7 @@ type Machine struct {
 	snapshotDue bool
 	traits      []Traits // reused for each slot
 
-	increment increment // of this slot
+	increment increment // what the application has reported for the current slot
 }
 
 // New returns a machine that changes state and app. To restore a snapshot, overwrite *state and call Restored.
@@ -86,6 +87,7 @@ func (m *Machine) Apply(entry paxos.Entry) ([]paxos.Outcome, error) {
 		// The eras record which leader first proposed each slot, to detect logs that have diverged.
 		m.eras = paxos.ExtendEras(m.eras, entry.Slot, entry.Value.Author)
 	}
+	// Each command, and each part of a bundle, may add an idempotency key. So a larger slot forgets more expired keys.
 	work := len(commands)
 	for i := range m.traits {
 		work += m.traits[i].Parts
@@ -107,7 +109,8 @@ func (m *Machine) Apply(entry paxos.Entry) ([]paxos.Outcome, error) {
 }
 
 // applyOnce executes a command, unless the table of past commands shows that an earlier copy was executed, or might
-// have been.
+// have been. The table cannot recognise copies of a command without a session, so such a command is executed only if it
+// is idempotent.
 func (m *Machine) applyOnce(c *paxos.Command, at paxos.Outcome, traits *Traits) paxos.Outcome {
 	if c.Session == 0 {
 		if !traits.Idempotent {
@@ -125,7 +128,10 @@ func (m *Machine) applyOnce(c *paxos.Command, at paxos.Outcome, traits *Traits) 
 	}
 	outcome := m.app.Execute(c, at)
 	m.recordOutcome(c, outcome, at.Slot, m.time)
-	m.dropKeys(0) // only now, after the whole command: a key forgotten earlier might come again in the same bundle
+	// With 0, dropKeys forgets no expired keys, only the oldest client-generated keys that exceed their bound. That
+	// must wait until the whole command is applied: a key that was forgotten earlier might come again in the same
+	// bundle.
+	m.dropKeys(0)
 	m.enforceBounds(c.Session)
 	return outcome
 }
@@ -138,7 +144,7 @@ func (m *Machine) Perform(command any, at paxos.Outcome) {
 	case Raise:
 		if c.Version == m.version+1 && (!c.IfEmpty || m.app.IsEmpty()) {
 			if m.version = c.Version; c.Version == paxos.PacksVersion {
-				m.logBytes = 0 // see countTowardsSnapshot
+				m.logBytes = 0 // the count of bytes has another rule from here on; see countTowardsSnapshot
 			}
 		}
 	case paxos.Configure, paxos.Hold:
@@ -149,39 +155,54 @@ func (m *Machine) Perform(command any, at paxos.Outcome) {
 	}
 }
 
-// A snapshot is as large as the state, however short the log since the last snapshot. So the snapshot of a large state
-// is due only when the log has grown by 1/logDivisor of the state's size. An acceptor that cannot hold so much log asks
-// for earlier snapshots.
+// The rest of this file decides when a snapshot is due. The interval is the number of bytes of log between two
+// snapshots. It starts from Options.SnapshotBytes, and is adjusted for the two kinds of snapshot.
+//
+// A full snapshot writes the whole state, however short the log since the last snapshot. So the interval of a large
+// state grows to 1/logDivisor of the state's size. An acceptor that cannot hold so much log asks for earlier snapshots.
 const (
 	logDivisor        = 4
 	maxIntervalFactor = 2 // before paxos.MachinesVersion, the interval is at most this multiple of SnapshotBytes
 )
 
-// An incremental save, which writes only the changes, is due after 1/incrementDivisor of SnapshotBytes. If the part
-// that every save writes in full exceeds 1/logDivisor of that interval, the interval grows, up to SnapshotBytes.
+// An incremental snapshot writes only the data that has changed since the last snapshot. That is cheap, so its interval
+// is only 1/incrementDivisor of SnapshotBytes.
+//
+// Such a snapshot also has a fixed part, which is written whole each time: the table of sessions and idempotency keys,
+// and the bytes that the application reports as fixed, such as the leases of package kv. If the fixed part is large,
+// the interval grows to about logDivisor times its size, but not beyond SnapshotBytes.
 const incrementDivisor = 8
 
-// An increment is the changes between two incremental saves. unsavedIncrements is how many of them a learner with a
-// slow disk holds in memory. Together they may take as much memory as the state's limit, which is what full snapshots
-// need for a second state. A learner holds more increments only if their log is below an eighth of that limit.
+// unsavedIncrements is the number of intervals whose changes must fit into Application.LimitBytes together. So the
+// interval of incremental snapshots is at most that limit divided by unsavedIncrements.
+//
+// A learner keeps changed data in memory until a snapshot has saved it. If its disk is slow, it goes on applying until
+// it holds the changes of about this many intervals, and then waits (see Saver in learner/internal/snapshots). The
+// memory for them is available, because a process budgets the limit twice: a full snapshot keeps an old copy of the
+// state alive while it is written, and an incremental one does not. The Saver tolerates a few more intervals, but only
+// while the commands in them total less than an eighth of the limit.
 const unsavedIncrements = 5
 
-// increment holds the arguments of CountIncrement.
+// increment is what the application has reported about one slot: the arguments of CountIncrement. counted says that
+// CountIncrement was called, and so that the application's snapshots are incremental.
 type increment struct {
 	counted        bool
 	changed, fixed int
 }
 
-// CountIncrement is for an application whose snapshots write only the changes. Such an application must call it in
-// every EndSlot, with the bytes that the slot has changed, and the fixed bytes that every snapshot writes.
+// CountIncrement is for an application whose snapshots are incremental. Such an application must call it in every
+// EndSlot. changed is the bytes of its data that the slot has changed, and fixed is the bytes that it writes in every
+// snapshot, whatever has changed.
 func (m *Machine) CountIncrement(changed, fixed int) { m.increment = increment{true, changed, fixed} }
 
-// countTowardsSnapshot decides whether a snapshot is due. One is also due at fixed slots, so that learners with
-// different options have snapshots in common: only states of the same slot can be compared.
+// countTowardsSnapshot adds the slot's bytes to m.logBytes, and decides whether a snapshot is due. A slot counts with
+// its size in the log, or with the bytes that it has changed (see CountIncrement) if those are more. A snapshot is also
+// due at each multiple of SnapshotSlots, so that learners with different options have snapshots in common: only states
+// of the same slot can be compared.
 //
-// The count of bytes is a part of the state, and learners stop if their states differ. So it must not depend on the
-// options: from paxos.PacksVersion on it is never reset, and a snapshot is due whenever it passes a multiple of the
-// interval.
+// m.logBytes is a part of the state, and learners stop if their states differ. So it must not depend on the options:
+// from paxos.PacksVersion on it is never reset, and a snapshot is due whenever it passes a multiple of the interval.
+// Before that version, a snapshot is due when the count reaches the interval, and each snapshot resets the count.
 func (m *Machine) countTowardsSnapshot(entry *paxos.Entry) {
 	before, interval := m.logBytes, max(1, m.interval())
 	m.logBytes += uint64(max(entry.Value.Size(), m.increment.changed))
@@ -194,9 +215,9 @@ func (m *Machine) countTowardsSnapshot(entry *paxos.Entry) {
 	}
 }
 
-// interval returns the bytes of log between two snapshots. It is SnapshotBytes, or more for a large state (see
-// logDivisor), or less for an application that saves only its changes (see incrementDivisor). The rule depends on the
-// cluster's version, so that learners of different releases agree.
+// interval returns the bytes of log between two snapshots. It is SnapshotBytes, or more for the full snapshots of a
+// large state (see logDivisor), or less for incremental snapshots (see incrementDivisor and unsavedIncrements). The
+// rule depends on the cluster's version, so that learners of different releases agree.
 func (m *Machine) interval() uint64 {
 	base, part := uint64(m.options.SnapshotBytes), (m.app.StoredBytes()+m.StoredBytes())/logDivisor
 	switch {
@@ -215,6 +236,7 @@ func (m *Machine) interval() uint64 {
 	return bytes
 }
 
-// nearPowerOfTwo returns a power of two near n. An interval that grew smoothly with the state could move its next
-// multiple away as fast as the count approaches it.
+// nearPowerOfTwo returns the power of two between 2/3 and 4/3 of n. Rounding keeps the interval constant while the
+// state grows a little. A snapshot is due when logBytes passes a multiple of the interval. If the interval grew with
+// every write, its multiples would grow too, and logBytes might never catch up with the next one.
 func nearPowerOfTwo(n int) uint64 { return 1 << bits.Len(uint(n)/3*2) }

@@ -24,6 +24,7 @@ func ChangeMembers(m paxos.Members, command any, at paxos.Position, version paxo
 	return m, false
 }
 
+// setMembers stores the members after a change, and makes a snapshot due if the change needs one.
 func (m *Machine) setMembers(members paxos.Members, snapshotDue bool) {
 	m.members, m.snapshotDue = members, m.snapshotDue || snapshotDue
 }
@@ -31,11 +32,12 @@ func (m *Machine) setMembers(members paxos.Members, snapshotDue bool) {
 // position returns the position of the slot that is being applied.
 func (s *State) position() paxos.Position { return paxos.Position{Slot: s.next - 1, Time: s.time} }
 
-// Recover sets the members of a state on which BeginNewCluster was just called. The new configuration is complete from
-// its first slot on. It replaces the configuration old, which may be nil, and the clusters listed in instead.
+// Recover sets the members of a state on which BeginNewCluster was just called. The new configuration has the members
+// in set, and is complete from its first slot on: it needs no earlier configuration. It follows old, the lost cluster's
+// configuration, which may be nil. instead lists the clusters that the new cluster replaces.
 //
-// The state also gets paxos.OldestVersion at once, because client services remember that the old cluster had that
-// version.
+// The state's version is raised to at least paxos.OldestVersion at once, because client services remember that the old
+// cluster had that version.
 func (s *State) Recover(old *paxos.Configuration, set paxos.Set, instead []paxos.ClusterID) {
 	c := &paxos.Configuration{At: s.next - 1, Time: s.time, Set: set, Since: s.next, Instead: instead}
 	if old != nil {

@@ -15,7 +15,8 @@ const BufferBytes = 64 << 10
 
 // RecordWriter writes the records of a snapshot. Each is preceded by its length, as a varint.
 type RecordWriter struct {
-	w       io.Writer
+	w io.Writer
+	// pending is the output that is not yet written to w, and record is the memory that Buffer reuses.
 	pending []byte
 	record  []byte
 	written int64
@@ -52,8 +53,9 @@ func (w *RecordWriter) Flush() (int64, error) {
 
 // RecordReader reads the output of a RecordWriter. Its errors come from the underlying reader, or wrap ErrFormat.
 type RecordReader struct {
-	r    io.Reader
-	b    []byte // read from r, and not consumed yet
+	r io.Reader
+	b []byte // read from r, and not consumed yet
+	// buf is the memory behind b. rec collects a record that did not arrive in one read.
 	buf  []byte
 	rec  []byte
 	next codec.Reader // Next returns a pointer to this reader
@@ -62,7 +64,8 @@ type RecordReader struct {
 // NewRecordReader returns a reader of r.
 func NewRecordReader(r io.Reader) *RecordReader { return &RecordReader{r: r} }
 
-// fill refills s.b. It returns io.EOF only at the end.
+// fill refills s.b. It returns io.EOF only at the end. Like package bufio, it gives up after 100 reads that return
+// nothing.
 func (s *RecordReader) fill() error {
 	if s.buf == nil {
 		s.buf = make([]byte, BufferBytes)

@@ -17,10 +17,13 @@ import (
 // Submission is a checked command on its way to the loop.
 type Submission struct {
 	Request
-	Ticks    int // the sender's timeout, in ticks of the loop
+	Ticks int // the sender's timeout, in ticks of the loop
+	// NoWait asks for the command's name at once, instead of its outcome.
 	NoWait   bool
 	Receiver Receiver
-	bypassed int64 // the bytes that the command has reserved by skipping the queue of writes (see bypass)
+	// bypassed is 0 unless the command was small enough to skip the queue of writes. It is then the bytes that the
+	// command counts against the limit of that bypass (see bypass.go), until it is settled.
+	bypassed int64
 }
 
 // Receiver gets the outcome of a submission, which is then "settled". Settle is called once, by the loop or by the

@@ -71,7 +71,8 @@ type queueState struct {
 }
 
 // load reserves memory for the places' values with the request's budget ticket, and returns the places with their
-// values.
+// values. Fit waits until there is room. Answer refuses a size that can never fit, whereas WholeAnswer then takes the
+// whole budget.
 func (s *queueState) load(ctx context.Context) ([]kv.Place, Source, error) {
 	t := budget.TicketOf(ctx)
 	reserve := t.Answer

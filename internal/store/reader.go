@@ -77,6 +77,7 @@ func (r *Reader) Key(ctx context.Context, read Read, key string, t *budget.Ticke
 	if k.Denied != nil {
 		return KeyRead{}, l.Source, k.Denied
 	}
+	// WholeAnswer does not wait: it fails if there is no room now.
 	if err := t.WholeAnswer(int64(k.Stored.Len())); err != nil {
 		return KeyRead{}, l.Source, err
 	}

@@ -62,7 +62,8 @@ type toyState struct {
 
 func (s toyState) Applied() paxos.Slot { return s.slot + 1 }
 
-// Version returns the newest cluster version, so that the keeper records it in the identity before its first snapshot.
+// Version returns the newest cluster version, paxos.Reads, so that the keeper records it in the identity before its
+// first snapshot.
 func (toyState) Version() paxos.Number { return paxos.Reads }
 
 func (s toyState) WriteTo(w io.Writer) (int64, error) {

@@ -37,12 +37,12 @@ func (l *learnerDriver) checkRecovery(disk *node.LearnerDisk, found snapshot.Fou
 		}
 		l.maybeInCluster = false
 	default:
-		return violationf("the disk belongs to cluster %v, and should to %v", disk.Cluster(), l.cluster)
+		return violationf("the disk belongs to cluster %v, want %v", disk.Cluster(), l.cluster)
 	}
 	if len(found.Damaged) > 1 || len(found.Damaged) == 1 &&
 		(len(l.corrupted) == 0 || !strings.Contains(found.Damaged[0], l.corrupted[len(l.corrupted)-1])) {
-		return violationf("snapshots are said to be damaged that only lost their power: %q (harmed: %q)", found.Damaged,
-			l.corrupted)
+		return violationf("the learner reports the damaged snapshots %q, want at most the last one that the test "+
+			"corrupted (of %q): a crash must damage none", found.Damaged, l.corrupted)
 	}
 	if l.saving != nil && found.Kept.Slot == l.saving.slot() {
 		l.addSaved(*l.saving)
@@ -100,10 +100,11 @@ func (l *learnerDriver) checkNoStrayFiles() error {
 		return violationf("the snapshots there are %v, and should be %v", have, want)
 	}
 	if temps := filesWithSuffix(l.mem, ".tmp"); len(temps) > 0 {
-		return violationf("%v is left of a crash", temps)
+		return violationf("the temporary files %v remain after the recovery from a crash", temps)
 	}
 	if incoming := filesWithSuffix(l.mem, ".incoming"); len(incoming) > 1 || len(incoming) == 1 && l.incoming == nil {
-		return violationf("%v is there, and what is on its way is %v", incoming, l.incoming)
+		return violationf("the disk has the partly received snapshots %v, want at most one, and only during a "+
+			"transfer (the transfer is %v)", incoming, l.incoming)
 	}
 	return nil
 }
@@ -115,13 +116,14 @@ func (l *learnerDriver) checkDamaged(mem *memfs.Disk, dmg damage) (verdict, erro
 	disk, found, err := node.OpenLearnerDisk(mem, dataDir, l.options(1))
 	if err != nil {
 		if !slices.ContainsFunc(dmg.files, func(f string) bool { return strings.Contains(err.Error(), path.Base(f)) }) {
-			return "", violationf("%v was harmed, and the reason given is: %v", dmg.files, err)
+			return "", violationf("the files %v were damaged, but the error names none of them: %v", dmg.files, err)
 		}
 		return refusedDisk, nil
 	}
 	if disk.Starts() != l.starts.reported+1 || disk.Store() != l.stores[0] ||
 		l.inCluster != (disk.Cluster() == l.cluster) {
-		return "", violationf("start %d of store %v of cluster %v", disk.Starts(), disk.Store(), disk.Cluster())
+		return "", violationf("the damage has changed the disk's identity or count of starts: it reports start %d "+
+			"of store %v in cluster %v", disk.Starts(), disk.Store(), disk.Cluster())
 	}
 	l.starts.reported++
 	l.mem, l.disk = mem, disk
@@ -155,7 +157,7 @@ func (l *learnerDriver) finishTransfer() error {
 		part.Offset, part.Bytes = paxos.Number(next), whole.Bytes[next:]
 		answers, err := l.disk.Keeper.Do(paxos.WritePart{From: "l2", Part: part})
 		if err != nil || len(answers) == 0 {
-			return violationf("a part: %v, %v", answers, err)
+			return violationf("writing a part of the snapshot returned the answers %v and the error %v", answers, err)
 		}
 		written := answers[len(answers)-1].(paxos.PartWritten)
 		switch {

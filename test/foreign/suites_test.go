@@ -31,6 +31,8 @@ var (
 		dropReplace: "github.com/hashicorp/consul/sdk", // its serf needs an older memberlist than ours
 		removed: []string{"config_entry*_test.go", "connect_intention_test.go", "operator_*_test.go",
 			"peering_test*"},
+		// These pairs of old and new strings make Consul's tests start our store instead of Consul's test server. The
+		// first pair changes nothing: it keeps the second from matching the start of TestServerConfig.
 		edits: []string{"*testutil.TestServerConfig", "*testutil.TestServerConfig", "*testutil.TestServer",
 			"*storeServer", "testutil.NewTestServerConfigT(", "startStore("},
 	}

@@ -251,7 +251,7 @@ type membersMachine struct {
 // Applied implements learner.Machine.
 func (m *membersMachine) Applied() paxos.Slot { return m.initialSlots + m.recordingMachine.Applied() }
 
-// Apply implements learner.Machine.
+// Apply implements learner.Machine. It follows the rules of the newest cluster version, paxos.Reads.
 func (m *membersMachine) Apply(e paxos.Entry) ([]paxos.Outcome, error) {
 	at := paxos.Position{Slot: e.Slot}
 	if e.Value.Began != 0 {

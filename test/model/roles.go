@@ -121,6 +121,7 @@ func (w *stateSpace) newRole(index uint8, starts uint32) paxos.Role {
 	}
 }
 
+// newProposer returns a proposer that runs at the newest cluster version, paxos.Reads.
 func (o *Options) newProposer(id paxos.NodeID, starts uint32) proposerRole {
 	p := proposer.New(proposer.Config{
 		Node: id, Seeds: seeds, Start: paxos.StartID(starts), Seed: 1,

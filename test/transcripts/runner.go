@@ -142,6 +142,7 @@ func (s *Runner) start(a *node) {
 		a.role = role
 	case paxos.ProposerRole:
 		n := s.nextID()
+		// The proposer runs at paxos.Reads, the newest cluster version.
 		a.role = proposer.New(proposer.Config{Node: a.id, Seeds: s.config, Start: paxos.StartID(n), Seed: n + 5,
 			TickMillis: 100, Version: func() paxos.Number { return paxos.Reads },
 			ElectionTicks: 10, HeartbeatTicks: 3, SurveyTicks: 3, ResendTicks: 6, Window: s.sizes.window,
@@ -172,6 +173,7 @@ func newMachineWithOpenSessions() *kv.Machine {
 		e.Value.Commands = append(e.Value.Commands,
 			paxos.Command{Session: paxos.SessionID(n + 1), Sequence: 1 << 62, Body: kv.Encode(kv.Open{})})
 	}
+	// Raise the cluster version step by step to the newest, paxos.Reads.
 	for v := paxos.FirstVersion + 1; v <= paxos.Reads; v++ {
 		e.Value.Commands = append(e.Value.Commands, paxos.Command{Body: kv.Encode(kv.Raise{Version: v})})
 	}

@@ -23,6 +23,8 @@ func TestOptionalNumberIsOmittedAtZeroAndNotConfusedWithTheNextField(t *testing.
 }
 
 func TestOptionalNumberHasOneEncodingThatOlderReadersRefuse(t *testing.T) {
+	// An optional number is the prefix 0x80 0x00 and then a varint that is not 0. These inputs have the prefix with no
+	// number, with the number 0, and with the number 1 in two bytes instead of one.
 	for _, b := range [][]byte{{0x80, 0}, {0x80, 0, 0}, {0x80, 0, 0x81, 0}} {
 		r := codec.NewReader(b)
 		if r.Optional("number"); r.End(errKind) == nil {

@@ -12,8 +12,9 @@ import (
 
 const (
 	maxMachines = 9
-	// machinePortShift applies to machines that are added to a cluster of separate nodes: m1 gets the ports of each
-	// role's sixth node.
+	// machinePortShift is added to a machine's number to find its ports, if the machine joins a cluster that was
+	// started with separate nodes. Those nodes have the ports of the low numbers. So the acceptor of m1 listens where
+	// acceptor6 would, that of m2 where acceptor7 would, and likewise for the other roles.
 	machinePortShift = 5
 )
 

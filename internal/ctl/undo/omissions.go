@@ -16,8 +16,10 @@ import (
 // These are the reasons for which paxosctl restore --prefix leaves out keys of its source, as shown to the user. The
 // source is the earlier state from which the keys are restored.
 //
-// whyUnblocked is for keys whose values were lost to disk damage, and which the restore has sent to learners that
-// waited for them. The commands that these learners apply next may change the keys, and a write would undo that.
+// whyUnblocked concerns a cluster that has lost values to disk damage. A learner that needs such a value stops applying
+// commands, until the restore sends it the value from the source. The learner then applies the commands that were
+// waiting, and these may change the key. Writing the source's value would undo those commands, so the restore leaves
+// the key out.
 const (
 	whyReserved   = "only the store writes below values/, locks/ and elections/"
 	whyLeased     = "Consul's sessions, reports of TTL checks and services with a lease end with their leases"
@@ -26,8 +28,9 @@ const (
 	whyLeaseEnded = "their leases have ended"
 )
 
-// countReserved counts the keys that have a selected prefix, but that only the store itself may write. If one of two
-// prefixes begins with the other, the longer one, which sorts last, covers the keys that have both.
+// countReserved counts the selected keys that only the store itself may write: those under a reserved prefix. A key can
+// have both a selected and a reserved prefix only if one of the two begins with the other. Those keys are then the keys
+// under the longer prefix, which max returns because it sorts last.
 func (s *Selection) countReserved(state *kv.View) (n int) {
 	for _, reserved := range cli.ReservedPrefixes {
 		var spans []kv.Span

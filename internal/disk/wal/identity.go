@@ -145,6 +145,7 @@ func decodeIdentity(text []byte) (s StoredIdentity, reason string) {
 	if err := json.Unmarshal(text[:cut], &s); err != nil {
 		return s, err.Error()
 	}
+	// paxos.Reads is the newest version that this release reads. The caller reports a newer one.
 	if s = s.withoutVersionSuffix(); s.Version > paxos.Reads {
 		return s, ""
 	}

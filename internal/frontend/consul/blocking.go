@@ -136,7 +136,9 @@ func (s *Server) readNonblocking(ctx context.Context, r *request, fresh flat.Fre
 	if t != nil {
 		t.Patience = min(t.Patience, readQueueTimeout)
 	}
-	err := t.Fit(ctx, func() (err error) { // all waits share one time limit
+	// Fit repeats the read after each wait for room in the memory budget. All these waits share one time limit,
+	// t.Patience.
+	err := t.Fit(ctx, func() (err error) {
 		found, err = s.readState(ctx, r, fresh, ranges)
 		return err
 	})

@@ -50,6 +50,8 @@ func TestClusterRoutesNameTheProposers(t *testing.T) {
 	}
 }
 
+// Consul's long poll for one service instance waits on a hash of the instance, not on an index. It must return when
+// that instance changes, but not when another service does.
 func TestReadOfOneInstanceWaitsForAnotherHash(t *testing.T) {
 	n := newNode(t)
 	agent := n.client.Agent()

@@ -264,6 +264,7 @@ func (c *budgetedCall) reserveResult(size int64) error {
 		return nil
 	}
 	c.ticket.DropBody()
+	// An urgent reservation is served first. WholeAnswer fails only if there is no room now, never for the size alone.
 	if c.ticket.Hold.Urgent = true; c.ticket.WholeAnswer(size) != nil {
 		return rpctypes.ErrGRPCTimeout
 	}

@@ -53,6 +53,7 @@ func (s *maintenanceService) Snapshot(_ *pb.SnapshotRequest, stream pb.Maintenan
 func (s *maintenanceService) fillSnapshot(ctx context.Context, db *etcddb.Writer, by store.Caller,
 	source store.Source) error {
 	t := budget.TicketOf(ctx)
+	// WholeAnswer reserves the memory, Fit waits and repeats that while there is no room, and DropAnswer releases it.
 	if err := t.Fit(ctx, func() error { return t.WholeAnswer(etcddb.BatchBytes) }); err != nil {
 		return err
 	}

@@ -18,6 +18,7 @@ func (s *Server) reserveExport(c *gin.Context) {
 	var err error
 	switch ctx, t := c.Request.Context(), httpio.TicketOf(c); c.FullPath() {
 	case "/chosen":
+		// WholeAnswer reserves the page's memory, and Fit waits and repeats that while there is no room.
 		err = t.Fit(ctx, func() error { return t.WholeAnswer(httpio.MessageBytes / 2) })
 	case "/snapshot":
 		export := budget.Hold{Account: s.Budget.Exports, Caller: t.Caller(), Link: t.Hold.Link}

@@ -50,6 +50,7 @@ func (r *instance) makeLearner(ctx context.Context) (none routes.Role, _ error) 
 	if err != nil {
 		return none, err
 	}
+	// The raiser raises the cluster's version, at most to paxos.Reads, the newest that this release can read.
 	r.learner = &learnerParts{disk: disk, config: s.Seeds(), foreignCluster: make(chan error, 1),
 		raiser: node.NewRaiser(paxos.Reads, s.RaiseAfter)}
 	for _, what := range found.Damaged {

@@ -74,9 +74,10 @@ func (r *instance) raiseDisk(ctx context.Context, version paxos.Number) (err err
 	return err
 }
 
-// readableVersions returns the newest version that each member, and each recently seen proposer and client service, can
-// read. It is 0 for a node that has no stream to this node, and paxos.Reads for this node itself. The function opens
-// the missing streams (EnsureStream), whose handshakes also tell the nodes the cluster's version.
+// readableVersions returns the newest cluster version that each member, and each recently seen proposer and client
+// service, can read. For this node that is the constant paxos.Reads. Other nodes state theirs in the handshake of a
+// stream, so the version is 0 for a node that has no stream to this node. The function opens the missing streams
+// (EnsureStream), whose handshakes also tell the nodes the cluster's version.
 func (r *instance) readableVersions() map[paxos.NodeID]paxos.Number {
 	c := cmp.Or(r.configuration(), r.settings.Seeds().Unformed())
 	found := slices.Concat(r.gossip.Of(paxos.ProposerRole), r.gossip.Of(paxos.ClientRole))

@@ -38,7 +38,8 @@ func (e *Endpoint) newTicket(ctx context.Context, c *gin.Context) budget.Ticket 
 }
 
 // chargeAnswer charges the budget for an answer whose size the handler did not know in advance. It can fail only for a
-// read that has reserved nothing for its answer. Any other answer is charged even if that exceeds the budget (Force).
+// read that has reserved nothing for its answer: Cover reserves the bytes if there is room now, and fails otherwise.
+// Any other answer is charged even if that exceeds the budget (Force).
 func chargeAnswer(c *gin.Context, body []byte) error {
 	if len(body) <= budget.FreeBytes {
 		return nil

@@ -34,6 +34,8 @@ func (n *Node) Behind() string {
 		return fmt.Sprintf("%s cannot apply slot %d, which needs a value that is damaged here and that no other "+
 			"learner has sent: %s", n.Settings.ID, n.Learner.Applied(), advice)
 	case n.Misplaced != nil && !n.Learner.Known().Done():
+		// No quorum of acceptors has confirmed the learner's cluster yet, so its directory might be another cluster's.
+		// Misplaced says why it seems so, or returns "".
 		return n.Misplaced()
 	case n.Learner.Behind() == 0:
 		return ""

@@ -108,8 +108,8 @@ type checkState struct {
 	writtenAt time.Time // when a result was last written
 }
 
-// newTerm returns a new term that has not begun. checkerKeyMod is the revision at which checkerKey was last seen to change.
-// The term's writes succeed only while the key stays unchanged.
+// newTerm returns a new term that has not begun. checkerKeyMod is the revision at which checkerKey was last seen to
+// change. The term's writes succeed only while the key stays unchanged.
 func (r *Registry) newTerm(checkerKeyMod kv.Revision) *checkerTerm {
 	t := &checkerTerm{Registry: r, lease: flat.NewLeaseID(), keyUnchanged: modIs(checkerKey, checkerKeyMod),
 		allJobs: semaphore.NewWeighted(maxProbes), slowJobs: semaphore.NewWeighted(maxProbes / 2)}

@@ -42,7 +42,8 @@ var ErrNoMatch = errors.New("no event has matched")
 
 // AwaitMatch is Await for the events that a Wait describes. It replaces the set's watchers.
 func (s *WatchSet) AwaitMatch(ctx context.Context, by store.Caller, w Wait) (kv.Revision, error) {
-	// s.Next charges the events that it returns to the request's memory budget. They are not kept, so release them.
+	// s.Next reserves memory for the events that it returns, with the request's ticket in the memory budget. The events
+	// are not kept, so DropAnswer releases that reservation at the end.
 	defer budget.TicketOf(ctx).DropAnswer()
 	for old := range s.watchers {
 		s.Remove(old)

@@ -18,9 +18,10 @@ const maxBusyDelay = 30 * time.Second
 // does not prove a cut, because it may be waiting for memory or a connection. So after half of the limit, the node
 // starts to probe for a quorum with small reads.
 //
-// The context ends with a CutOffError if the limit passes without a successful probe, or if CutOffAfter passes after
-// the last successful one. It ends with serve.ErrBusy after maxBusyDelay. The limit may shrink until the probes begin.
-// Time in which the process waits for a CPU is not counted (see sleep.Lag).
+// The context ends with a CutOffError if the limit passes without a successful probe, or if the node's CutOffAfter
+// passes after the last successful one. If the probes succeed, it ends with serve.ErrBusy after maxBusyDelay. limit is
+// a function because its result may shrink until the probes begin. Time in which the process waits for a CPU is not
+// counted (see sleep.Lag).
 func (s *Store) contextUntilCutOff(parent context.Context,
 	limit func() time.Duration) (context.Context, context.CancelFunc) {
 	ctx, cancel := context.WithCancelCause(parent)

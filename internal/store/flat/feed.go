@@ -45,11 +45,13 @@ type feed struct {
 	stop  context.CancelFunc
 	sets  int // the number of WatchSets (the watchers that one goroutine serves) that use the feed; guarded by feeds.mu
 
-	mu            sync.Mutex // guards the fields below, and the feed's watchers and WatchSets
+	// mu guards the fields below, and the feed's watchers and WatchSets.
+	mu sync.Mutex
+	// caller is the caller of the newest watcher. The feed polls with its token.
 	caller        store.Caller
 	err           error        // why the feed has ended
 	revision      kv.Revision  // the feed has all events up to this revision
-	usersRevision uint64       // the revision of the users under whose rights events were read
+	usersRevision uint64       // the count of changes of users and rights when the events were read
 	firstRecent   kv.Revision  // recent has all events from this revision on
 	learner       paxos.NodeID // the learner that answered last
 	// recent holds the latest events, oldest first, and bytes is their size.
@@ -72,7 +74,7 @@ type batch struct {
 	events []kv.Event
 	last   kv.Revision
 	bytes  int
-	wanted *query.Wanted // which values the events include
+	wanted *query.Wanted // which values the events include; nil for all
 }
 
 // watcherGroup holds the watchers of one span.
@@ -81,8 +83,8 @@ type watcherGroup struct {
 	queuedAt kv.Revision // the first revision of the last batch that affected them
 }
 
-// joinFeed returns the caller's feed, and starts it if there is none. A new feed begins after the revision of the
-// answer after. The caller must call leave when it no longer needs the feed.
+// joinFeed returns the caller's feed, and starts it if there is none. after is a learner's answer, and a new feed
+// begins with the revision that follows that answer's. The caller must call leave when it no longer needs the feed.
 func (s *Store) joinFeed(by store.Caller, after *query.Answer) *feed {
 	s.feeds.mu.Lock()
 	defer s.feeds.mu.Unlock()
@@ -134,7 +136,9 @@ func (f *feed) run() {
 	defer f.reserved.Release()
 	for limit := f.store.node.CutOffAfter(); ; {
 		a, wanted, err := f.poll(limit)
-		if err == nil && f.missesValues(a.Events, wanted) { // poll again, to spare a new watcher the history
+		// If a watcher was added during the poll and needs more values, poll again, so that it need not read the
+		// history.
+		if err == nil && f.missesValues(a.Events, wanted) {
 			a, wanted, err = f.poll(limit)
 		}
 		if err != nil {
@@ -147,9 +151,9 @@ func (f *feed) run() {
 }
 
 // limitAfter returns how long the poll after the answer a may take before the node counts as cut off from the cluster.
-// A learner that can receive but not send still learns for some seconds after a network cut. So the limit shrinks with
-// the age of a, the time since a quorum last confirmed the learner's state, but never below two fifths of the full
-// limit.
+// A learner that can receive but not send still learns for some seconds after a network cut, so the cut may be older
+// than a. The age of a is the time since a quorum last confirmed the learner's state. As far as that age exceeds a
+// quarter of the full limit, it is subtracted from the limit, but two fifths of the limit always remain.
 func (f *feed) limitAfter(a *query.Answer) time.Duration {
 	full := f.store.node.CutOffAfter()
 	if age := AgeOf(a); age != unknownAge {
@@ -158,12 +162,15 @@ func (f *feed) limitAfter(a *query.Answer) time.Duration {
 	return full
 }
 
-// poll asks learners for the next events, within a time limit. An answer either advances the feed, or is confirmed by a
-// quorum (see query.Feed). So a node that is cut off gets no answer, and never mistakes the cut for an idle store.
+// poll asks learners for the next events, within a time limit. It also returns which values it has asked for. An answer
+// either advances the feed, or is confirmed by a quorum (see query.Feed). So a node that is cut off gets no answer, and
+// never mistakes the cut for an idle store.
 func (f *feed) poll(limit time.Duration) (query.Answer, *query.Wanted, error) {
 	options := queryOptions{fresh: Serializable, timeout: RetryLimit, lackedSlot: new(atomic.Bool)}
 	ctx, cancel := f.store.contextUntilCutOff(f.ctx, func() time.Duration {
-		if options.lackedSlot.Load() { // it lacks a slot; a merely slow learner would have had a new revision
+		// A learner that lacks a slot gets the shorter limit BehindAfter. If it were merely slow, it would have
+		// answered with a new revision.
+		if options.lackedSlot.Load() {
 			return min(limit, f.store.node.BehindAfter())
 		}
 		return limit
@@ -228,8 +235,8 @@ func (f *feed) applyAnswer(a *query.Answer, wanted *query.Wanted) {
 	}
 }
 
-// addBatch adds a batch to the recent events, and drops old ones. Each user has a feed, so a feed keeps no more than a
-// quarter of the free memory in its account. The newest batch always stays.
+// addBatch adds a batch to the recent events, and drops old ones. Other users' feeds need memory too, so a feed keeps
+// no more than a quarter of what is free in the budget for connections and watchers. The newest batch always stays.
 func (f *feed) addBatch(b batch) {
 	f.reserved.Force(int64(b.bytes))
 	_, free := f.reserved.Account.Room()
@@ -255,6 +262,7 @@ func (f *feed) queueAffected(keys []string) {
 	for _, key := range keys {
 		queue(f.keys[kv.Span{Key: key}])
 	}
+	// A span whose End is "\x00" has no upper bound.
 	for span, g := range f.ranges {
 		if at, _ := slices.BinarySearch(keys, span.Key); at < len(keys) && (span.End == "\x00" || keys[at] < span.End) {
 			queue(g)
@@ -293,6 +301,7 @@ func (f *feed) appendBatchesSince(list []batch, from kv.Revision, bytes int) (_ 
 	return list, max(from, f.revision+1)
 }
 
+// groupsOf returns the map for the watchers of a span: f.keys if the span is a single key, and otherwise f.ranges.
 func (f *feed) groupsOf(span kv.Span) map[kv.Span]*watcherGroup {
 	if span.End == "" {
 		return f.keys

@@ -53,6 +53,7 @@ func (s *WatchSet) readHistory(ctx context.Context, by store.Caller, w *Watcher)
 func (s *WatchSet) historyQuery(w *Watcher) query.Query {
 	s.feed.mu.Lock()
 	defer s.feed.mu.Unlock()
+	// In a History query, Keys asks for the events of hidden keys too.
 	q := query.Query{Kind: query.History, Span: w.Span, Revision: w.next, Position: w.deliveredInRevision, Prev: w.Prev,
 		Keys: s.forStream}
 	if s.feed.onDisk {

@@ -48,6 +48,7 @@ type tooLargeReads struct {
 	loggedAt time.Time
 }
 
+// noteTooLarge records a read whose answer can never fit into memory, for RefusedReads, and logs it.
 func (s *Store) noteTooLarge(caller string, q *query.Query) {
 	t, now := &s.tooLarge, time.Now()
 	t.mu.Lock()

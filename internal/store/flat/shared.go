@@ -58,6 +58,7 @@ func (s *Store) ask(ctx context.Context, by store.Caller, fresh Freshness, q *qu
 	if _, oneKey := q.OnlyKey(); oneKey || t.HasBody() || s.node.Budget.Memory.IsThrottlingOther(t.Caller()) {
 		return s.askUnshared(ctx, options, q)
 	}
+	// Release the memory of the ticket's previous answer.
 	t.DropAnswer()
 	options.by = store.Caller{Identity: by.Identity, Token: by.Token} // learners get only these fields
 	key := readKey{options, string(q.Append(nil)), t != nil}
@@ -70,6 +71,8 @@ func (s *Store) ask(ctx context.Context, by store.Caller, fresh Freshness, q *qu
 		leave()
 		return query.Answer{}, err
 	}
+	// The shared read holds the answer's memory. Share reserves room for this caller's copies of it, and calls leave
+	// when the caller has finished with the answer. If there is no room, read again alone, and wait for memory there.
 	if t.Share(read.bytes, leave) {
 		return read.answer, nil
 	}
@@ -102,7 +105,8 @@ func (s *Store) awaitShared(ctx context.Context, read *sharedRead) error {
 	}
 }
 
-// askUnshared queries learners for one caller, and waits for the memory that the answer needs.
+// askUnshared queries learners for one caller. If the answer lacks room in the memory budget, Ticket.Fit waits for that
+// room and repeats the query.
 func (s *Store) askUnshared(ctx context.Context, options queryOptions, q *query.Query) (a query.Answer, _ error) {
 	err := budget.TicketOf(ctx).Fit(ctx, func() (err error) {
 		if a, err = s.askLearners(ctx, options, q); err != nil {
@@ -126,7 +130,8 @@ func (s *Store) readAll(key readKey, read *sharedRead) {
 	}
 }
 
-// join returns the read that a caller waits for. If first is true, the caller must start it.
+// join returns the read that a caller waits for. If first is true, no read with this key is in flight, and the caller
+// must start this one. Otherwise it is queued in r.next, behind the read in flight.
 func (r *sharedReads) join(key readKey, b *budget.Budget, caller string) (read *sharedRead, first bool) {
 	r.mu.Lock()
 	defer r.mu.Unlock()

@@ -240,8 +240,10 @@ func (s *Store) Probe(ctx context.Context, fresh Freshness) error {
 func (s *Store) Do(ctx context.Context, by store.Caller, command any) (kv.Result, error) {
 	var result store.CommandResult
 	err := s.retry(ctx, isRefusal, func(left time.Duration) (err error) {
+		// While the cluster's disks are full, a command that adds data gets a shorter timeout.
 		if s.node.LacksRoom.Load() && !kv.AddsNoData(kv.Encode(command)) {
-			// Wait briefly for a truncation. A refusal at the caller's deadline would look like a timeout.
+			// Wait briefly for the acceptors to truncate their logs. A refusal at the caller's deadline would look like
+			// a timeout.
 			left = min(left/2, 2*s.node.Settings.RequestTimeout)
 		}
 		result, err = s.Writes.Do(ctx, store.Call{Caller: by, Timeout: left}, command)
@@ -302,7 +304,9 @@ type Call struct {
 	By    store.Caller
 	Err   error // of the last attempt, or of the login
 
-	store           *Store
+	store *Store
+	// origin is the caller before it is identified. begun is set by the first Next, and loggedIn once the call has
+	// logged in instead of using the cache.
 	origin          store.Caller
 	begun, loggedIn bool
 }
@@ -312,7 +316,8 @@ func (s *Store) NewCall(origin store.Caller, proof store.Credentials) Call {
 	return Call{Proof: proof, store: s, origin: origin}
 }
 
-// Next sets By, and reports whether to attempt the operation.
+// Next sets By, and reports whether to attempt the operation. It also makes the request queue for the memory budget
+// under its user's name.
 func (c *Call) Next(ctx context.Context) bool {
 	attempt := c.next(ctx)
 	if attempt && c.By.User != "" {

@@ -48,6 +48,7 @@ func (s *Store) Subscribe(ctx context.Context, sub Subscription) (*Stream, error
 		read.Freshness = store.Freshness{Consistency: store.Stale} // the history needs no quorum
 	}
 	err := w.readStatus(ctx, read)
+	// Read again if that state, which may be stale, cannot decide on the watch.
 	switch {
 	case w.From == 0:
 	case CodeOf(err) == kv.FailDenied, store.IsUnauthenticated(err),
@@ -146,11 +147,13 @@ const initialPageBytes = 1 << 20
 func (w *Stream) readPage(ctx context.Context, request kv.Range) (page kv.RangeResult, _ error) {
 	t := budget.TicketOf(ctx)
 	defer t.SetCaller(t.Caller())
-	// Queue for memory together with the other watchers of the caller's host.
+	// JoinHost makes this request queue for memory as one caller with the other watchers of its host, until the
+	// deferred SetCaller restores its name. Fit repeats the read after a wait for memory.
 	t.JoinHost()
 	err := t.Fit(ctx, func() error {
 		return w.store.retryFor(ctx, w.store.node.CutOffAfter(), isTemporaryOrBusy, func(left time.Duration) error {
 			read := w.laterRead(max(left, time.Millisecond))
+			// Later pages are read at the first page's revision, so they need a learner that has applied as much.
 			if request.Revision != 0 {
 				read.Freshness = store.Freshness{Consistency: store.Session, Seen: w.pageSlot}
 			}

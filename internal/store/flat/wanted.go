@@ -24,8 +24,9 @@ func addWanted(wanted query.Wanted, w *Watch) *query.Wanted {
 
 func (w *Watch) needsValues() bool { return !w.KeysOnly && !w.NoPuts }
 
-// currentWanted returns the values to ask for. It rebuilds that set once more than an eighth of the watchers have been
-// removed, which keeps the cost per watcher constant. The caller must hold f.mu.
+// currentWanted returns the values to ask for, or nil for all. Removing a watcher does not shrink that set. Instead it
+// is rebuilt once more than an eighth of the watchers have been removed, which keeps the cost per watcher constant. The
+// caller must hold f.mu.
 func (f *feed) currentWanted() *query.Wanted {
 	if f.onDisk && (f.wanted == nil || 8*f.removedWatchers > f.watchers) {
 		f.wanted, f.removedWatchers = &query.Wanted{}, 0

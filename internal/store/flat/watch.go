@@ -27,8 +27,9 @@ type Watch struct {
 
 	KeysOnly          bool // events may lack their values
 	NoPuts, NoDeletes bool // leave out such events
-	// InParts allows deliveries with a part of a revision. Without it, a revision whose values on disk can never fit
-	// into the budget counts as compacted.
+	// InParts allows a revision that is too large for memory to be split over several deliveries. That can happen only
+	// if values are on disk. Without InParts, a revision whose values can never fit into the node's memory budget ends
+	// the watch with kv.FailCompacted.
 	InParts bool
 }
 
@@ -36,19 +37,26 @@ func (w *Watch) bytes() int64 { return int64(watcherBytes + len(w.Span.Key) + le
 
 // Watcher is a watch that has begun. It has no goroutine and no buffer: it reads from the feed, which polls a learner
 // and keeps the recent events for all watchers of one user.
+//
+// A learner checks the user's rights, both when a watch begins and when the feed polls. The store counts all changes of
+// users and rights, and that count is called the users' revision. A watcher and its feed each remember the count at
+// which they were last checked. The watcher may use the feed's events only while the two counts are equal. If its own
+// count is lower, it reads from a learner, which checks its rights again. If it is higher, it waits for the feed.
 type Watcher struct {
 	Watch
 	set                 *WatchSet
 	seesHiddenKeys      bool // it gets the events of hidden keys too
 	deliveredInRevision int  // changes of the revision w.next that were delivered in parts
-	lacksValues         bool // recent events lack values that it needs
+	lacksValues         bool // the feed's events lack values that it needs (see wanted.go)
 
 	// The feed's mu guards the rest.
-	state         watcherState
-	index         int         // its position in its watcherGroup
-	next          kv.Revision // events below it were delivered; while idle, so were all events in the feed
-	usersRevision uint64      // the revision of the users at its last check of rights
-	compacted     kv.Revision // the store's compaction when the watch began; the feed may have older events
+	state watcherState
+	index int // its position in its watcherGroup
+	// next is the first revision whose events are not delivered yet. It is not advanced while the watcher is idle: an
+	// idle watcher has all its events up to the feed's revision, even if next is lower.
+	next          kv.Revision
+	usersRevision uint64      // the users' revision at which its rights were last checked
+	compacted     kv.Revision // the store's compacted revision when the watch began; the feed may have older events
 }
 
 type watcherState byte
@@ -56,10 +64,11 @@ type watcherState byte
 const (
 	idle   watcherState = iota // nothing is to be delivered
 	queued                     // in its set's queue, or being served
-	parked                     // its rights are newer than the feed's, and it waits for the feed
+	parked                     // its usersRevision is above the feed's, and it waits for the feed to catch up
 	removed
 )
 
+// wants reports whether an event is one that the watcher has asked for.
 func (w *Watcher) wants(e *kv.Event) bool {
 	if w.seesHiddenKeys {
 		return w.Span.Has(e.KV.Key) && !w.excludes(e)
@@ -71,7 +80,8 @@ func (w *Watch) excludes(e *kv.Event) bool {
 	return w.NoPuts && e.Type == kv.PutEvent || w.NoDeletes && e.Type == kv.DeleteEvent
 }
 
-// queue schedules a watcher for delivery. If it was idle, it has no undelivered events below from.
+// queue schedules a watcher for delivery, unless it is already queued or removed. If it was idle, it has no undelivered
+// events below from. The caller must hold the feed's mu.
 func (w *Watcher) queue(from kv.Revision) {
 	switch w.state {
 	case idle:
@@ -89,14 +99,17 @@ func (w *Watcher) queue(from kv.Revision) {
 // until there is no delivery. If it forwards each delivery before it calls the set again, Progress is never ahead of
 // the events. The feed never waits for a set.
 type WatchSet struct {
-	store     *Store
-	feed      *feed       // nil before the first watcher
-	forStream bool        // it serves a Stream, which sees hidden keys and is counted by a store.WatchLimit
-	open      budget.Hold // the watchers' memory; not used if forStream is set
-	ready     chan struct{}
-	watchers  map[*Watcher]bool
-	batches   []batch     // a buffer for Next
-	events    [1]kv.Event // a buffer for a delivery of one event
+	store *Store
+	feed  *feed // nil before the first watcher
+	// forStream is set if the set serves a Stream, a watch through the store's own API. Its watchers see hidden keys. A
+	// store.WatchLimit counts them and reserves their memory, so the set does neither.
+	forStream bool
+	// open reserves the watchers' memory in the node's budget for connections and watchers.
+	open     budget.Hold
+	ready    chan struct{}
+	watchers map[*Watcher]bool
+	batches  []batch     // a buffer for Next
+	events   [1]kv.Event // a buffer for a delivery of one event
 
 	// The feed's mu guards the rest.
 	queue   []*Watcher
@@ -135,10 +148,13 @@ func (s *WatchSet) Add(ctx context.Context, by store.Caller, watch Watch) (*Watc
 	if err != nil {
 		return nil, 0, err
 	}
+	// All watchers of a set share the feed of one user. The same caller has another identity only if logins were turned
+	// on or off.
 	if s.feed != nil && s.feed.user != by.Identity {
 		return nil, 0, &serve.Error{Code: kv.FailUnauthenticated, Detail: "users were enabled or disabled during the " +
 			"watch"}
 	}
+	// Reserve the watcher's memory in the caller's name. Refuse the watch if there is no room now.
 	if s.open.Caller = by.Name(); !s.open.Try(watch.bytes()) {
 		return nil, 0, serve.ErrBusy
 	}
@@ -157,7 +173,8 @@ func (s *WatchSet) contextUntilFeedEnds(ctx context.Context) (context.Context, c
 	return ctx, func() { stop(); cancel() }
 }
 
-// add begins a watch that an answer to query.Status has allowed.
+// add begins a watch. a is a learner's answer to query.Status for the watch's span, which shows that the caller may
+// read it.
 func (s *WatchSet) add(by store.Caller, watch Watch, a *query.Answer) *Watcher {
 	if s.feed == nil {
 		s.feed = s.store.joinFeed(by, a)
@@ -229,24 +246,32 @@ type Delivery struct {
 	Err error
 }
 
-// Next returns the next delivery; its Watcher is nil if there is none. An error ends the whole set. The delivery's
-// memory is charged to the budget ticket of ctx until the next call.
+// Next returns the next delivery; its Watcher is nil if there is none. An error ends the whole set.
+//
+// The delivery's memory is reserved until the next call, with the ticket of ctx. A ticket holds one request's
+// reservations in the node's memory budget, in which callers take turns by name.
 func (s *WatchSet) Next(ctx context.Context) (d Delivery, _ error) {
 	t := budget.TicketOf(ctx)
-	defer t.SetCaller(t.Caller()) // undoes JoinHost, which makes all watchers of a host queue as one caller
+	// s.next may change the ticket's caller with JoinHost. Restore the present name on return.
+	defer t.SetCaller(t.Caller())
+	// If s.next fails because the budget has no room for its delivery, Fit waits for that room and calls it again.
 	err := t.Fit(ctx, func() (err error) {
 		d, err = s.next(ctx, t)
 		return err
 	})
+	// With no events to send, release the reservation at once.
 	if len(d.Events) == 0 {
 		t.DropAnswer()
 	}
 	return d, err
 }
 
-// next serves the first queued watcher from the feed's recent events. It reads a learner's history instead if the
-// watcher's rights must be checked again, if its next revision is older than the feed's events or may be compacted, if
-// it is in the middle of a revision, or if the feed lacks values that it needs.
+// next makes one attempt at a delivery. It serves the first queued watcher from the feed's recent events. It reads a
+// learner's history instead if the watcher's rights must be checked again, if its next revision is older than the
+// feed's events or may be compacted, if it is in the middle of a revision, or if the feed lacks values that it needs.
+//
+// Before a delivery that may be large, next calls t.JoinHost. The budget then treats all connections from the caller's
+// host as one caller, so that a host's stalled watchers cannot fill the memory by reconnecting.
 func (s *WatchSet) next(ctx context.Context, t *budget.Ticket) (Delivery, error) {
 	if s.feed == nil {
 		return Delivery{}, nil
@@ -267,6 +292,7 @@ func (s *WatchSet) next(ctx context.Context, t *budget.Ticket) (Delivery, error)
 	from := w.next
 	s.batches, w.next = s.feed.appendBatchesSince(s.batches[:0], from, deliveryBytes)
 	d := Delivery{Watcher: w, Events: s.events[:0], Revision: w.next - 1}
+	// The watcher becomes idle if these batches reach the feed's revision. Otherwise it queues again for the rest.
 	if w.next > s.feed.revision {
 		w.state = idle
 		s.pending--
@@ -277,6 +303,8 @@ func (s *WatchSet) next(ctx context.Context, t *budget.Ticket) (Delivery, error)
 	for _, b := range s.batches {
 		for i := range b.events {
 			if e := &b.events[i]; e.KV.Mod >= from && w.wants(e) {
+				// b.wanted lists the values that the feed asked for, or is nil if it got all. Note if this event lacks
+				// one that the watcher needs.
 				w.lacksValues = w.lacksValues || b.wanted != nil && b.wanted.Omits(e, w.needsValues(), w.Prev)
 				d.Events = append(d.Events, *e)
 			}
@@ -287,6 +315,8 @@ func (s *WatchSet) next(ctx context.Context, t *budget.Ticket) (Delivery, error)
 	if size > budget.LargeBytes/2 {
 		t.JoinHost()
 	}
+	// WholeAnswer reserves memory for the events, and fails if there is no room now. In that case, or if values are
+	// missing, deliver nothing and queue the watcher again.
 	if err := t.WholeAnswer(size); err != nil || w.lacksValues {
 		clear(s.events[:])
 		s.feed.mu.Lock()
@@ -298,8 +328,9 @@ func (s *WatchSet) next(ctx context.Context, t *budget.Ticket) (Delivery, error)
 	return d, nil
 }
 
-// pop returns the first queued watcher that can be served, or nil if there is none. It parks the watchers whose rights
-// are newer than the feed's.
+// pop returns the first queued watcher that can be served, or nil if there is none. It parks a watcher that has seen a
+// change of users or rights which the feed has not seen yet, unless the watcher is in the middle of a revision. The
+// feed queues all watchers again when it sees the change.
 func (s *WatchSet) pop() *Watcher {
 	for len(s.queue) > 0 {
 		w := s.queue[0]
@@ -316,7 +347,7 @@ func (s *WatchSet) pop() *Watcher {
 }
 
 // Progress returns a revision up to which all watchers have received all their events. ok is false if there is no such
-// revision of at least minimum.
+// revision of at least minimum. If the feed has not reached minimum, Ready signals when the feed advances.
 func (s *WatchSet) Progress(minimum kv.Revision) (revision kv.Revision, ok bool) {
 	if s.feed == nil {
 		return 0, false

@@ -173,8 +173,9 @@ func sameHost(list []string, address string) bool {
 	return slices.ContainsFunc(list, func(a string) bool { return strings.HasPrefix(a, host) })
 }
 
-// learnerAt returns the learner from the current ranking, or a new one. A stream's cluster is checked only when it
-// opens, so a learner is not reused if this node has learnt its cluster since.
+// learnerAt returns the record of the learner with this id and address. It reuses the record in the current ranking,
+// with its open stream, or else makes a new one. A stream checks its peer's cluster only when it opens. So if this
+// node's cluster has changed since the ranking was made, usually from none to its first, no record is reused.
 func (c *Client) learnerAt(id paxos.NodeID, address string, cluster paxos.Lineage) *learner {
 	current := c.ranked.Load()
 	for _, l := range current.learners {

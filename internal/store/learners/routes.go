@@ -87,7 +87,8 @@ func (c *Client) Forward(ctx context.Context, read store.Read, header http.Heade
 	return c.forward(ctx, askOptions{timeout: read.Timeout, isCounted: true}, read.Caller, header, to)
 }
 
-// forward implements Forward and AwaitPlace. It reserves memory for the answer with the ticket in ctx.
+// forward implements Forward and AwaitPlace. It reserves memory for the answer with the ticket in ctx. WholeAnswer
+// fails if there is no room now, whereas Force counts the bytes even then.
 func (c *Client) forward(ctx context.Context, q askOptions, by store.Caller, header http.Header,
 	to *url.URL) (*Response, error) {
 	ticket := budget.TicketOf(ctx)

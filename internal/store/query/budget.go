@@ -10,8 +10,12 @@ import (
 	"paxos/internal/store"
 )
 
-// A request's ticket (budget.Ticket) holds its reservations of memory. A query that needs much work must also queue for
-// a processor, with Ticket.Work. A query whose answer stays below budget.LargeBytes usually need not.
+// A request's ticket (budget.Ticket) holds its reservations of memory. Ticket.Answer reserves room for an answer and
+// the copies that sending it needs, and Ticket.Cover for just the given bytes. Both fail at once if there is no room,
+// and the caller's Ticket.Fit then waits and repeats the query.
+//
+// A query that needs much work must also queue for a processor, with Ticket.Work. A query whose answer stays below
+// budget.LargeBytes usually need not.
 
 const (
 	// manyKeys is the number of keys from which a scan is expensive, and must queue for a processor (Ticket.Work).
@@ -152,7 +156,8 @@ func scannedKeys(view kv.UserView, t *kv.Txn) (n int) {
 }
 
 // Reserve reserves memory in t for an answer of this size to the query. An answer that the caller cannot ask for in
-// smaller parts (a revision of the history, one key, a page) may take the whole budget instead of being refused.
+// smaller parts (a revision of the history, one key, a page) may take the whole budget instead of being refused
+// (Ticket.WholeAnswer).
 func (q *Query) Reserve(t *budget.Ticket, size int64) error {
 	switch _, oneKey := q.OnlyKey(); {
 	case q.Kind == Feed: // never refused, because all watchers of a client service depend on it

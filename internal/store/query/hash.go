@@ -24,7 +24,8 @@ func hash(ctx context.Context, view kv.UserView, revision kv.Revision) (_ uint64
 	}
 	t := budget.TicketOf(ctx)
 	if capacity, _ := t.Room(); view.OnDisk() {
-		err = t.Cover(min(2*kv.MaxValue, capacity)) // a page, and the copy of one value
+		// Reserve memory for a page and the copy of one value. Cover fails at once if there is no room.
+		err = t.Cover(min(2*kv.MaxValue, capacity))
 	}
 	h := hasher{view: view, nextPage: &kv.Range{Span: kv.Prefix(""), Revision: revision, Limit: hashPageKeys,
 		NoCount: true}}

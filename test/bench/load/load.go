@@ -111,12 +111,14 @@ func (o Outcome) FailedFraction() float64 {
 
 // UserPool is the set of users that load one cluster. A worker drives each user, and records its writes.
 type UserPool struct {
-	spec          Spec
-	values        Values
-	workers       []*worker
-	tally         *tally // counts the operations of the current Run
-	pacer         *pacer
-	sharesOneUser bool    // after a failover all workers get one user that works, and must take turns
+	spec    Spec
+	values  Values
+	workers []*worker
+	tally   *tally // counts the operations of the current Run
+	pacer   *pacer
+	// sharesOneUser is set by UseSurvivingUser after a server was killed. All workers then use the same user, one that
+	// still reaches a server, so they must run one at a time.
+	sharesOneUser bool
 	witness       *worker // writes during a read-only load, to expose stale reads; otherwise nil
 }
 

@@ -59,8 +59,9 @@ type Result struct {
 	Ops       int64            `json:"ops"`
 	Errors    map[string]int64 `json:"errors,omitempty"`
 	Checked   int              `json:"keys_read_back"`
-	// PSS is the bytes of all servers, with shared pages divided among their processes. Under load on machines it is
-	// the highest sample, otherwise the value at the end.
+	// PSS is the proportional set size of all servers, in bytes: their resident memory, with each shared page divided
+	// among the processes that share it. For a load on simulated machines it is the highest sample during the load. For
+	// other cells it is the value at the end.
 	PSS int64 `json:"memory_pss_bytes,omitempty"`
 	// Idle is the CPU of all servers without load, in percent of a core.
 	Idle float64 `json:"idle_cpu_percent,omitempty"`
@@ -75,7 +76,9 @@ type Result struct {
 // Figure names a figure that rows compare.
 type Figure string
 
-// The figures of rows.
+// The figures of rows. Each string is printed as the figure's unit, and may begin with a label and a comma (see unit).
+// These first figures are fields of Result: Rate is operations a second, P50 the median latency, PSS the servers'
+// memory, and CPUPerOp their processor time for one operation.
 const (
 	Rate     Figure = "a second"
 	P50      Figure = "ms"
@@ -83,7 +86,7 @@ const (
 	PSS      Figure = "MiB"
 	CPUPerOp Figure = "µs"
 	IdleCPU  Figure = "% of a core"
-	// LeaderP50 is a peer's p50 at its leader's machine, but ours at the slowest machine.
+	// LeaderP50 compares a peer's median latency at its leader's machine with ours at our slowest machine.
 	LeaderP50 Figure = "leader, ms"
 
 	// These figures describe the slowest requests.

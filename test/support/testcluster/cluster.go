@@ -162,6 +162,7 @@ func (c *Cluster) Init() {
 	first := c.With(paxos.AcceptorRole)[0]
 	c.Await("init", func() error { return first.Do(paxos.AcceptorRole, "POST /init", "").Err() })
 	c.AwaitReady()
+	// A new cluster raises its version step by step up to paxos.Reads, the newest that this release can read.
 	for _, h := range c.With(paxos.LearnerRole) {
 		c.Await("the newest version", func() error {
 			health, err := h.Health(paxos.LearnerRole)

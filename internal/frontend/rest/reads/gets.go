@@ -158,6 +158,7 @@ func (b *getBatch) findLocally(local LocalFinder) (ok bool) {
 			bytes += int64(size)
 		}
 	}
+	// Answer reserves memory for these values without waiting, and fails if there is no room now.
 	if b.ticket.Answer(bytes) != nil {
 		return false
 	}

@@ -69,7 +69,8 @@ func (k *Keys) replyKey(c *gin.Context, key string, asJSON bool) error {
 		return err
 	}
 	ctx, ticket := c.Request.Context(), httpio.TicketOf(c)
-	// Fit repeats the read if its answer had to wait for memory.
+	// WholeAnswer reserves memory for the answer, and fails if there is no room now. Fit then waits for that room, and
+	// repeats the read.
 	return ticket.Fit(ctx, func() error {
 		a := keyAnswer{key: key, preconditions: request.Preconditions, asJSON: asJSON}
 		// With a precondition, read without the value first: it may not be needed, and it may be large or lost.

@@ -74,8 +74,8 @@ type pageHandler struct {
 }
 
 // replyPage answers with a page once the budget has memory for it. A large page also waits for its turn at a processor
-// before it is encoded. After a wait for memory, ticket.Fit reads the page again, so that a waiting request does not
-// keep an old state alive.
+// before it is encoded. If ticket.WholeAnswer cannot reserve the memory at once, ticket.Fit waits for it and reads the
+// page again, so that a waiting request does not keep an old state alive.
 func replyPage(c *gin.Context, h pageHandler) error {
 	var body []byte
 	ctx, ticket := c.Request.Context(), httpio.TicketOf(c)

@@ -47,6 +47,7 @@ func (s *Server) PostQuery(c *gin.Context) error {
 	// WhileWorking signals the caller once in each period that the query is still running. A query that only waits for
 	// changes to watch is answered before the first period ends.
 	httpio.WhileWorking(c, period, func() {
+		// The query reserves memory for its answer. If there is no room, Fit waits for it and repeats the query.
 		err = t.Fit(ctx, func() error {
 			a, err := query.Learner{Reader: s.reader, Encodes: true}.Query(ctx, read, q)
 			if err == nil {

@@ -116,7 +116,8 @@ func (r *Relay) forwardRead(c *gin.Context) error {
 // forwarder is learners.Client.Forward or AwaitPlace.
 type forwarder func(context.Context, store.Read, http.Header, *url.URL) (*learners.Response, error)
 
-// forward answers with a learner's response. It repeats the request if it had to wait for memory.
+// forward answers with a learner's response. If the response lacks room in the memory budget, the ticket's Fit waits
+// for that room and repeats the request.
 func (r *Relay) forward(c *gin.Context, send forwarder, to url.URL) error {
 	read, err := r.ParseRead(c)
 	if err != nil {
