@@ -95,7 +95,7 @@ func (c *Client) submitChange(ctx context.Context, ch *change, opts []WriteOptio
 	*req = request{write: true, idempotent: ch.writeOptions.key != "", acceptsTimeout: true}
 	if ch.streamable() && ch.build() {
 		req.command = ch
-		c.countCommand()
+		c.writeStreams.countCall()
 	} else if err := ch.toHTTP(req); err != nil {
 		return Written{}, err
 	}

@@ -17,8 +17,6 @@ import (
 	"paxos/client/api"
 	"paxos/internal/base/network"
 	"paxos/internal/base/silence"
-	"paxos/internal/http/calls"
-	"paxos/internal/wire"
 	"paxos/paxos"
 )
 
@@ -43,11 +41,11 @@ type Client struct {
 	tlsConfig     func() *tls.Config // returns the config for a new connection; nil without TLS
 	optionErr     error              // set by an invalid option
 	authorization string
-	lastAddress   atomic.Uint32    // index of the address that answered last
-	hasAnswered   atomic.Bool      // some address has answered
-	latestToken   tokenCache       // for reads with the consistency Session
-	streams       []*calls.Address // long-lived connections for writes, one per address; or nil
-	commandCount  atomic.Int64     // writes so far, counted up to firstStreamedCommand
+	lastAddress   atomic.Uint32 // index of the address that answered last
+	hasAnswered   atomic.Bool   // some address has answered
+	latestToken   tokenCache    // for reads with the consistency Session
+	writeStreams  streamSet
+	readStreams   streamSet // apart from writeStreams, so that no read waits behind a blocked write
 
 	nodesCluster atomic.Pointer[paxos.Lineage] // set by BindNodes
 }
@@ -121,20 +119,17 @@ func New(addresses []string, opts ...Option) (*Client, error) {
 	}
 	c.http = bind(c.http, paxos.Lineage{Cluster: c.cluster})
 	if c.http.Timeout == 0 {
-		for _, base := range c.addresses {
-			c.streams = append(c.streams, &calls.Address{Transport: cmp.Or(c.http.Transport, http.DefaultTransport),
-				Base: base, Method: http.MethodPost, Path: "/send", Protocol: wire.Protocol,
-				LongestPause: 5 * time.Second})
-		}
+		transport := cmp.Or(c.http.Transport, http.DefaultTransport)
+		c.writeStreams.init(transport, c.addresses)
+		c.readStreams.init(transport, c.addresses)
 	}
 	return c, nil
 }
 
 // Close closes the Client's streams and idle connections.
 func (c *Client) Close() {
-	for _, a := range c.streams {
-		a.Close()
-	}
+	c.writeStreams.close()
+	c.readStreams.close()
 	c.http.CloseIdleConnections()
 	if c.network != nil {
 		c.network.EndLookups()

@@ -7,7 +7,7 @@ import (
 )
 
 // StreamAtOnce makes the first command open a stream.
-func (c *Client) StreamAtOnce() { c.commandCount.Store(firstStreamedCommand) }
+func (c *Client) StreamAtOnce() { c.writeStreams.calls.Store(firstStreamedCall) }
 
 // These constants are exported for tests: the number of the command that opens a stream, the pause before an address
 // that refused a stream is asked again, and the time after which an idle stream is closed.

@@ -145,7 +145,7 @@ func (c *Client) tryAll(b timeBudget, req *request, answer any) error {
 // caller may try another address.
 func (c *Client) tryOne(b timeBudget, at int, req *request, answer any) (next bool, err error) {
 	if req.attempts++; req.command != nil {
-		if s := c.streamTo(&b, at, true); s != nil {
+		if s := c.writeStreams.to(&b, at, true); s != nil {
 			if next, err, usedStream := tryStream(b, s, req); usedStream {
 				return next, err
 			}
@@ -153,7 +153,7 @@ func (c *Client) tryOne(b timeBudget, at int, req *request, answer any) (next bo
 		}
 		req.ensureHTTP()
 	} else if req.get != nil {
-		if s := c.streamTo(&b, at, false); s != nil {
+		if s := c.readStreams.to(&b, at, false); s != nil {
 			if next, err, usedStream := tryGet(b, s, req, answer.(*Got)); usedStream {
 				return next, err
 			}

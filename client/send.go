@@ -63,7 +63,7 @@ func (c *Client) Send(ctx context.Context, value string, opts ...SendOption) (Se
 	req := request{write: true, idempotent: s.key != "", acceptsTimeout: !s.noWait}
 	if !s.noWait && isHeaderSafe(s.key) {
 		req.command = w
-		c.countCommand()
+		c.writeStreams.countCall()
 	} else {
 		w.fillHTTP(&req)
 	}

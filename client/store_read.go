@@ -25,7 +25,7 @@ func (c *Client) Get(ctx context.Context, key string, opts ...ReadOption) (g Got
 	if err := checkKey(key); err != nil {
 		return g, err
 	}
-	c.countCommand()
+	c.readStreams.countCall()
 	req := request{idempotent: true, get: c.keyReadOf(key, opts)}
 	if req.get == nil {
 		req = c.getRequest(key, opts)

@@ -3,6 +3,8 @@ package client
 import (
 	"errors"
 	"fmt"
+	"net/http"
+	"sync/atomic"
 	"time"
 
 	"paxos/internal/base/silence"
@@ -11,35 +13,53 @@ import (
 )
 
 // A stream is a long-lived connection to a client service. It carries many commands at once, as binary frames (package
-// wire). The Client sends writes over a stream when it can, and falls back to HTTP.
+// wire). When it can, the Client sends writes over one stream and Gets over another. Otherwise it uses HTTP.
 
 const (
-	// firstStreamedCommand is the number of the write or Get that opens a stream. A program that calls only once is
+	// firstStreamedCall is the number of the write or Get that opens a stream. A program that calls only once is
 	// faster with HTTP.
-	firstStreamedCommand = 2
+	firstStreamedCall = 2
 	// frameMargin bounds the bytes of a frame besides the command's body and key.
 	frameMargin = 64
 	// maxSpareBytes is the largest buffer size with which a streamedCall is kept for reuse.
 	maxSpareBytes = 32 << 10
 )
 
-// countCommand counts a write or Get, up to firstStreamedCommand.
-func (c *Client) countCommand() {
-	if c.commandCount.Load() < firstStreamedCommand {
-		c.commandCount.Add(1)
+// streamSet has a stream to each of a Client's addresses. Its zero value has none, so all calls use HTTP.
+type streamSet struct {
+	addresses []*calls.Address
+	calls     atomic.Int64 // counted up to firstStreamedCall
+}
+
+func (s *streamSet) init(transport http.RoundTripper, bases []string) {
+	for _, base := range bases {
+		s.addresses = append(s.addresses, &calls.Address{Transport: transport, Base: base,
+			Method: http.MethodPost, Path: "/send", Protocol: wire.Protocol, LongestPause: 5 * time.Second})
 	}
 }
 
-// streamTo returns the stream to the client's address with the index at, and begins to open it if necessary. It returns
-// nil if the caller must use HTTP. A write sets waits, and waits for the opening until the deadline of b. A read does
-// not, so an Upgrade that hangs never delays it.
-func (c *Client) streamTo(b *timeBudget, at int, waits bool) *calls.Stream {
-	if at >= len(c.streams) {
+func (s *streamSet) close() {
+	for _, a := range s.addresses {
+		a.Close()
+	}
+}
+
+func (s *streamSet) countCall() {
+	if s.calls.Load() < firstStreamedCall {
+		s.calls.Add(1)
+	}
+}
+
+// to returns the stream to the address with the index at, and begins to open it if necessary. It returns nil if the
+// caller must use HTTP. A write sets waits, and waits for the opening until the deadline of b. A read does not, so an
+// Upgrade that hangs never delays it.
+func (s *streamSet) to(b *timeBudget, at int, waits bool) *calls.Stream {
+	if at >= len(s.addresses) {
 		return nil
 	}
-	address := c.streams[at]
-	if s := address.Stream(); s != nil || c.commandCount.Load() < firstStreamedCommand {
-		return s
+	address := s.addresses[at]
+	if open := address.Stream(); open != nil || s.calls.Load() < firstStreamedCall {
+		return open
 	}
 	opening := address.Open()
 	if opening == nil || !waits {
@@ -97,7 +117,7 @@ func tryStream(b timeBudget, s *calls.Stream, req *request) (next bool, err erro
 	cmd := spareCall(s.Address)
 	defer cmd.free(s.Address)
 	cmd.budget, cmd.key, cmd.body = b, req.command.idempotencyKey(), req.command.appendBody(cmd.body[:0])
-	cmd.Now, cmd.Deadline, cmd.Bytes, cmd.NoWait = b.now, b.deadline, len(cmd.body), false
+	cmd.Now, cmd.Deadline, cmd.Bytes = b.now, b.deadline, len(cmd.body)
 	if len(cmd.body)+len(cmd.key)+frameMargin > wire.MaxFrameBytes {
 		return false, nil, false // by HTTP, the service explains the limit
 	}

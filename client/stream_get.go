@@ -68,7 +68,7 @@ func tryGet(b timeBudget, s *calls.Stream, req *request, got *Got) (next bool, e
 	x := spareCall(s.Address)
 	defer x.free(s.Address)
 	x.budget, x.get = b, req.get
-	x.Now, x.Deadline, x.Bytes, x.NoWait = b.now, b.deadline, len(req.get.key), true // writes may fill the window
+	x.Now, x.Deadline, x.Bytes = b.now, b.deadline, len(req.get.key)
 	base := s.Address.Base
 	if err = s.Do(b.ctx, &x.Call, x); errors.Is(err, calls.ErrNotAccepting) {
 		return false, nil, false

@@ -26,6 +26,17 @@ func describeGet(err error) string {
 	return fmt.Sprint(err, errors.Is(err, client.ErrNotFound), errors.Is(err, client.ErrBadRequest))
 }
 
+// openReadStream reads a key until the node has answered a read on a stream.
+func openReadStream(t *testing.T, c *client.Client, n *testNode, key string) {
+	t.Helper()
+	before := n.streamedQueries(t)
+	testutil.Until(t, "a read on the stream", func() bool {
+		_, err := c.Get(t.Context(), key)
+		testutil.Must(t, err)
+		return n.streamedQueries(t) > before
+	})
+}
+
 func TestGetOnAStreamEqualsGetByRequest(t *testing.T) {
 	t.Parallel()
 	w := newTestCluster(t)
@@ -44,8 +55,7 @@ func TestGetOnAStreamEqualsGetByRequest(t *testing.T) {
 		testutil.Must(t, err)
 		keys = append(keys, key)
 	}
-	_, err = streamed.Get(t.Context(), "text") // a session begins here
-	testutil.Must(t, err)
+	openReadStream(t, streamed, w.client, "text") // a session begins here
 	before := w.client.streamedQueries(t)
 	consistencies := []client.Consistency{client.Linearizable, client.Session, client.Stale}
 	var callers sync.WaitGroup // reads that come together share a query
@@ -62,7 +72,7 @@ func TestGetOnAStreamEqualsGetByRequest(t *testing.T) {
 		}
 	}
 	callers.Wait()
-	const declined = 2 // the long key and the large value
+	const declined = 1 // the long key
 	if got, want := w.client.streamedQueries(t)-before, (len(keys)-declined)*len(consistencies); got != want {
 		t.Errorf("the stream answered %d reads, want %d", got, want)
 	}
@@ -72,6 +82,7 @@ func TestGetOnAStreamNeedsAQuorumUnlessItIsStale(t *testing.T) {
 	t.Parallel()
 	w := newTestCluster(t)
 	_, streamed := newHTTPAndStreamClients(t, w.client)
+	openReadStream(t, streamed, w.client, "opens/a/stream")
 	w.acceptor.stop()
 	c := openRawStream(t, w.client)
 	c.write(t, wire.AppendRead(nil, wire.Read{ID: 1, Timeout: 2 * time.Second}, "opens/a/stream"))
@@ -80,6 +91,27 @@ func TestGetOnAStreamNeedsAQuorumUnlessItIsStale(t *testing.T) {
 	}
 	if _, err := streamed.Get(t.Context(), "opens/a/stream", client.Stale); err != nil {
 		t.Errorf("a stale read: %v", err)
+	}
+}
+
+func TestStaleGetDoesNotWaitBehindBlockedWrites(t *testing.T) {
+	t.Parallel()
+	w := newTestCluster(t)
+	_, streamed := newHTTPAndStreamClients(t, w.client)
+	openReadStream(t, streamed, w.client, "opens/a/stream")
+	w.acceptor.stop()
+	writing, stop := context.WithCancel(t.Context())
+	var writers sync.WaitGroup
+	defer writers.Wait()
+	defer stop()
+	for range 40 { // more bytes than the store accepts without a quorum
+		writers.Go(func() { _, _ = streamed.Put(writing, "large", strings.Repeat("x", 500<<10)) })
+	}
+	testutil.Until(t, "writes wait", func() bool { _, open := w.client.server.streams.Count(); return open > 0 })
+	ctx, cancel := context.WithTimeout(t.Context(), testTimeout)
+	defer cancel()
+	if _, err := streamed.Get(ctx, "opens/a/stream", client.Stale); err != nil || w.client.openStreams() != 2 {
+		t.Errorf("a stale read: %v, with %d streams, want 2", err, w.client.openStreams())
 	}
 }
 
@@ -108,10 +140,12 @@ func TestGetOnAStreamIsCheckedAndAudited(t *testing.T) {
 	defer program.Close()
 	ctx, cancel := context.WithTimeout(t.Context(), testTimeout)
 	defer cancel()
-	for range 2 { // the second one opens the stream
-		_, err := program.Put(ctx, "k", secretText)
+	for _, key := range []string{"k0", "k"} {
+		_, err := program.Put(ctx, key, secretText)
 		testutil.Must(t, err)
 	}
+	openReadStream(t, program, g.client, "k0")
+	before := g.client.streamedQueries(t)
 	for _, step := range []struct {
 		key  string
 		want error
@@ -120,8 +154,8 @@ func TestGetOnAStreamIsCheckedAndAudited(t *testing.T) {
 			t.Errorf("%s: %v, want %v", step.key, err, step.want)
 		}
 	}
-	if open := g.client.openStreams(); open != 1 {
-		t.Errorf("%d streams are open", open)
+	if got := g.client.streamedQueries(t) - before; got != 3 {
+		t.Errorf("the stream answered %d reads, want 3", got)
 	}
 	wantAudit(t, file, g.client, "writer GET /kv k ok 3", "writer GET /kv k2 failed 3",
 		"writer GET /kv other denied 0")

@@ -50,8 +50,6 @@ type Call struct {
 	Deadline time.Time // the deadline for the answer
 	Bytes    int       // the size of the request, if it may be large
 	Batch    bool      // the request may wait a moment, to be written with others
-	// NoWait makes Do return ErrNotAccepting if the window is full.
-	NoWait bool
 
 	Kind      wire.Kind // of the answer
 	Answer    []byte    // the answer's frame, after the kind
@@ -142,15 +140,13 @@ func (s *Stream) Do(ctx context.Context, c *Call, q Request) error {
 }
 
 // acquireWindow takes units of the window. If the window is full, it waits until c.Deadline. It fails at once instead
-// if Address.Window or c.NoWait is set.
+// if Address.Window is set.
 func (s *Stream) acquireWindow(ctx context.Context, c *Call, units int64) error {
 	if s.capacity.TryAcquire(units) {
 		return nil
 	}
 	if s.Address.Window > 0 {
 		return ErrFull
-	} else if c.NoWait {
-		return ErrNotAccepting
 	}
 	ctx, cancel := context.WithDeadline(ctx, c.Deadline)
 	defer cancel()

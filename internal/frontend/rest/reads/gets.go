@@ -82,8 +82,8 @@ func (s *getStream) Take(_ wire.Kind, content []byte) error {
 	}
 	s.stream.Begin(0)
 	get := streamedGet{id: r.ID, key: string(r.Key)}
-	if s.keys.CheckKey(get.key) != nil || r.Timeout > serve.MaxTimeout {
-		s.decline(&getBatch{gets: []streamedGet{get}})
+	if get.key == "" || s.keys.CheckKey(get.key) != nil || r.Timeout > serve.MaxTimeout {
+		s.decline(&getBatch{gets: []streamedGet{{id: r.ID}}}) // without the key, which may have megabytes
 		return nil
 	}
 	timeout := max(s.keys.Timeout(r.Timeout), time.Millisecond)
@@ -104,10 +104,12 @@ func (s *getStream) Take(_ wire.Kind, content []byte) error {
 
 // Flush implements streams.Handler.
 func (s *getStream) Flush() {
+	if len(s.pending) == 0 {
+		return
+	}
+	caller, err := s.stream.Caller.Caller(s.stream.Context, s.keys.Logins, s.stream.Now)
 	for _, b := range s.pending {
-		var err error
-		b.read.Caller, err = s.stream.Caller.Caller(s.stream.Context, s.keys.Logins, s.stream.Now)
-		if err != nil || s.stream.Stopping() {
+		if b.read.Caller = caller; err != nil || s.stream.Stopping() {
 			s.decline(b)
 		} else {
 			s.start(b, s.findAll)
@@ -169,6 +171,7 @@ func (b *getBatch) findLocally(local LocalFinder) (ok bool) {
 			key.KV, missing = key.Stored.Peek() // a repair would hold up the other reads
 			get.found, get.isDeclined = &key.KV, missing != nil
 		}
+		key.Stored = kv.Stored{} // a slow reader must not keep a declined value in memory
 	}
 	return true
 }
@@ -182,7 +185,8 @@ func (s *getStream) queryOne(b *getBatch) {
 	if store.IsUnauthenticated(get.err) {
 		s.stream.Caller.Refuse()
 	}
-	get.isDeclined = store.IsUnauthenticated(get.err) || serve.LacksRoom(get.err) || a.bytes() > StreamedValueBytes
+	// A large value has been fetched by now, so it is sent if a frame can hold it.
+	get.isDeclined = store.IsUnauthenticated(get.err) || serve.LacksRoom(get.err) || a.bytes() > wire.MaxFrameBytes/2
 	s.finish(b)
 }
 

@@ -43,9 +43,11 @@ func (o *Output) WriteIfFull() {
 
 func (o *Output) write() {
 	if len(o.B) > 0 && o.err == nil {
-		o.link.Begin()
-		_, o.err = o.conn.Write(o.B)
-		o.link.End()
+		_, o.err = httpbase.WriteInParts(o.B, 2*httpbase.PartBytes, func(part []byte) (int, error) {
+			o.link.Begin() // the budget takes a long write for a stall, so a large answer is several writes
+			defer o.link.End()
+			return o.conn.Write(part)
+		})
 	}
 	o.B = o.B[:0]
 }
