@@ -26,7 +26,6 @@ type partWriter struct {
 	control    *http.ResponseController
 	endpoint   *Endpoint
 	timeout    time.Duration // of each part
-	deadline   time.Time     // of the current part
 	drained    bool
 	flushed    bool         // Flush was called, so the answer is a stream
 	request    http.Request // a copy, with the ticket as its context
@@ -89,11 +88,7 @@ func (w *partWriter) beginPart() {
 		w.before = nil
 		before()
 	}
-	// Moving a deadline takes a lock and a timer, so a short answer does it only once.
-	if deadline := time.Now().Add(w.timeout); deadline.Sub(w.deadline).Abs() > w.timeout/100 {
-		w.deadline = deadline
-		_ = w.control.SetWriteDeadline(deadline)
-	}
+	_ = w.control.SetWriteDeadline(time.Now().Add(w.timeout))
 }
 
 // SetPartTimeout replaces PartTimeout for one answer.
