@@ -11,12 +11,13 @@ const reportLifetime = 3
 
 // Room tracks whether this learner and the others have disk space for their states.
 type Room struct {
-	// Full says that the state is over its limit.
+	// Full says that the state machine holds more than its limit on memory or disk allows. The learner sets it, and
+	// reports it to its peers. It does not depend on short, which is about the free space on the learner's volume.
 	Full bool
 
 	interval   int // ticks between two reports
 	short      bool
-	shortSince int
+	shortSince int // the tick at which short last changed
 	others     map[paxos.NodeID]roomReport
 }
 
@@ -43,7 +44,7 @@ func (r *Room) SetShort(short bool, now int) bool {
 	return true
 }
 
-// RecordReport records another learner's report.
+// RecordReport records whether another learner's disk is short of space, which its periodic StateIs message says.
 func (r *Room) RecordReport(from paxos.NodeID, m paxos.StateIs, now int) {
 	r.others[from] = roomReport{now, m.Short}
 }
@@ -54,7 +55,8 @@ func (r *Room) IsNeeded(self paxos.NodeID, c *paxos.Configuration, now int) bool
 	others := 0
 	for _, id := range c.Learners {
 		report := r.others[id]
-		silence := now - cmp.Or(report.tick, r.shortSince) // a first report may be on its way
+		// A learner that has never reported may be about to. So its silence counts from when this disk became short.
+		silence := now - cmp.Or(report.tick, r.shortSince)
 		if id != self && !report.short && silence <= reportLifetime*r.interval {
 			others++
 		}
