@@ -6,6 +6,8 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"regexp"
+	"strconv"
 	"strings"
 	"sync"
 	"testing"
@@ -29,8 +31,13 @@ func (c *driver) streamingReader(h *testcluster.Host, key string) *client.Client
 	return reader
 }
 
-func streamedCalls(h *testcluster.Host) float64 {
-	return h.Metric(paxos.ClientRole, `paxos_http_requests_total{class="2xx",method="STREAM",route="/send"}`)
+// streamedCalls returns how many calls on streams a host's client service has answered with success.
+func streamedCalls(h *testcluster.Host) (n int) {
+	line := regexp.MustCompile(`paxos_http_requests_total\{.*class="2xx".*method="STREAM".*route="/send".*\} (\d+)`)
+	if found := line.FindStringSubmatch(h.Do(paxos.ClientRole, "GET /metrics", "").Body); found != nil {
+		n, _ = strconv.Atoi(found[1])
+	}
+	return n
 }
 
 func TestStreamedGetsSeeTheWritesOfAnotherMachine(t *testing.T) {
@@ -51,7 +58,8 @@ func TestStreamedGetsSeeTheWritesOfAnotherMachine(t *testing.T) {
 					value := fmt.Sprint(key, round, strings.Repeat("x", caller*caller*200))
 					written, putErr := writer.Put(t.Context(), key, value)
 					got, err := reader.Get(t.Context(), key)
-					if err = errors.Join(putErr, err); err != nil || got.Text() != value || got.Mod != written.Revision {
+					err = errors.Join(putErr, err)
+					if err != nil || got.Text() != value || got.Mod != written.Revision {
 						t.Errorf("Get(%s) = %.20q at %d, %v; want %.20q", key, got.Text(), got.Mod, err, value)
 					}
 				}
