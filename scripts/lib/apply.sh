@@ -146,7 +146,7 @@ _order() {
 
 # setting_of FILE KEY sets REPLY to a setting of the rendered ConfigMap.
 setting_of() {
-  REPLY=$(KEY="  $2:" awk 'index($0, ENVIRON["KEY"]) == 1 { sub(/^[^:]*: */, ""); gsub(/["\x27 ]/, ""); print; exit }' "$1") || REPLY=''
+  REPLY=$(KEY="  $2:" awk 'index($0, ENVIRON["KEY"]) == 1 { sub(/^[^:]*: */, ""); gsub(/["\047 ]/, ""); print; exit }' "$1") || REPLY=''
 }
 
 # key_make makes the key that encrypts gossip, once. It travels by standard input:
