@@ -117,7 +117,7 @@ function image(s,  ref, base) {
   sub(/image: .*$/, "", s)
   return s "image: " ENVIRON["IMAGE"]
 }
-function plain(s) { gsub(/^["\x27]|["\x27]$/, "", s); return s }
+function plain(s) { gsub(/^["\047]|["\047]$/, "", s); return s }
 /^---/ { flush(); next }
 {
   if ($0 ~ /^kind: /) kind = plain($2)
