@@ -9,12 +9,13 @@ import (
 	"paxos/internal/base/figures"
 )
 
-// blocks maps the name of each generated part of a Markdown page to its generator: the tables of the main results, of
-// the tail latencies and of the sweep, and the list of hosts. In the page, a block lies between beginMarker, with its
-// name, and endMarker, as in internal/base/figures.
+// blocks maps the name of each generated part of a Markdown page to its generator: the tables (see Row.Table), and
+// the list of hosts. In the page, a block lies between beginMarker, with its name, and endMarker, as in
+// internal/base/figures.
 var blocks = map[string]func([]Comparison) string{
-	"rows":    func(list []Comparison) string { return rowTable(list, false) },
-	"tails":   func(list []Comparison) string { return rowTable(list, true) },
+	"rows":    func(list []Comparison) string { return rowTable(list, "rows") },
+	"large":   func(list []Comparison) string { return rowTable(list, "large") },
+	"tails":   func(list []Comparison) string { return rowTable(list, "tails") },
 	"sweep":   sweepTable,
 	"sources": hostList,
 }

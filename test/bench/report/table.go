@@ -49,14 +49,26 @@ func rowsWithBound(list []Comparison) []Comparison {
 	return slices.DeleteFunc(slices.Clone(list), func(c Comparison) bool { return c.Bound == 0 })
 }
 
-// rowTable returns a Markdown table of the tail latencies if tails is set, and otherwise of the other results. It omits
-// the bounds, which only Text shows.
-func rowTable(list []Comparison, tails bool) string {
+// Table returns the name of the page's block that shows a row. Each block answers one question of users.
+func (r Row) Table() string {
+	switch {
+	case r.Ours.Op == Sweep:
+		return "sweep"
+	case r.Figure.IsTail():
+		return "tails"
+	case r.Ours.Keys > 0:
+		return "large"
+	}
+	return "rows"
+}
+
+// rowTable returns a Markdown table of the rows of one block. It omits the bounds, which only Text shows.
+func rowTable(list []Comparison, block string) string {
 	var b strings.Builder
 	b.WriteString("| load | unit | ours | peer | ratio | lowest–highest |\n")
 	b.WriteString("| --- | --- | ---: | ---: | ---: | ---: |\n")
 	for _, c := range rowsWithBound(list) {
-		if c.Figure.IsTail() != tails || c.Ours.Op == Sweep {
+		if c.Table() != block {
 			continue
 		}
 		ours, peer, _ := c.Medians()

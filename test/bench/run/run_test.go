@@ -10,6 +10,7 @@ import (
 	"testing"
 
 	"paxos/test/bench/peers"
+	"paxos/test/bench/peers/etcd"
 	"paxos/test/bench/report"
 )
 
@@ -88,7 +89,9 @@ func TestEveryRowCanBeMeasured(t *testing.T) {
 		names[r.Name] = true
 		for _, c := range append([]report.Cell{r.Ours}, r.Peers...) {
 			kind, _, _ := strings.Cut(c.System, "/")
-			if kind != "paxos" && !slices.Contains(peers.Names(), kind) && c.Op != string(countOp) {
+			kind = strings.TrimSuffix(kind, etcd.Secure)
+			if kind != "paxos" && kind != "consul" && !slices.Contains(peers.Names(), kind) &&
+				c.Op != string(countOp) {
 				t.Errorf("row %q: there is no system %q", r.Name, c.System)
 			}
 			if c.Users < 1 || c.Size < 1 {
@@ -107,11 +110,20 @@ func TestEveryRowCanBeMeasured(t *testing.T) {
 	}
 }
 
-// The main table has the rows with a required ratio ("demanded"), except those of tail latencies.
-func TestMainTableHasAtMost30Rows(t *testing.T) {
+// The page shows the rows with a required ratio ("demanded"). It sums up those of the sweep.
+func TestEachTableHasAtMost30Rows(t *testing.T) {
 	rows, err := selectRows("demanded")
-	rows = slices.DeleteFunc(rows, func(r report.Row) bool { return r.Figure.IsTail() })
-	if err != nil || len(rows) > 30 {
-		t.Errorf("%d rows, %v", len(rows), err)
+	if err != nil {
+		t.Fatal(err)
+	}
+	counts := map[string]int{}
+	for _, r := range rows {
+		counts[r.Table()]++
+	}
+	delete(counts, "sweep")
+	for table, count := range counts {
+		if count > 30 {
+			t.Errorf("the table %q has %d rows", table, count)
+		}
 	}
 }
