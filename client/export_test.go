@@ -12,7 +12,7 @@ func (c *Client) StreamAtOnce() { c.writeStreams.calls.Store(firstStreamedCall) 
 // These constants are exported for tests: the number of the command that opens a stream, the pause before an address
 // that refused a stream is asked again, and the time after which an idle stream is closed.
 const (
-	StreamFrom  = firstStreamedCommand
+	StreamFrom  = firstStreamedCall
 	NoStreamFor = calls.NoStreamPause
 	IdleLimit   = calls.IdleTimeout
 )
