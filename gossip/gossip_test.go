@@ -13,6 +13,7 @@ import (
 	"github.com/hashicorp/memberlist"
 
 	"paxos/paxos"
+	"paxos/test/support/ports"
 	"paxos/test/support/testutil"
 )
 
@@ -124,12 +125,7 @@ func TestStopReturnsWhenItsContextEnds(t *testing.T) {
 
 func TestSeedThatStartsLateIsJoined(t *testing.T) {
 	t.Parallel()
-	l, err := net.Listen("tcp", "127.0.0.1:0")
-	if err != nil {
-		t.Fatal(err)
-	}
-	later := l.Addr().String()
-	l.Close()
+	later := ports.Free(t)
 	log := &recordingLog{}
 	_, port, _ := net.SplitHostPort(later)
 	o := testOptions("learner1", paxos.LearnerRole, "127.0.0.1:5001", "localhost:"+port)
