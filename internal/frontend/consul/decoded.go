@@ -30,7 +30,7 @@ func (c *catalogRead) decode(found readResult) *decodedCatalog {
 	for _, response := range found.responses[1:] {
 		keys = append(keys, response.KVs...)
 	}
-	version := catalogVersion{c.server.Store.Writes.Cluster(), found.newest, len(keys)}
+	version := catalogVersion{c.server.Status().Cluster, found.newest, len(keys)}
 	isWhole := len(c.spans) == 1 && c.spans[0] == catalog.Span("")
 	if last := c.server.lastCatalog.Load(); isWhole && last != nil && last.version == version {
 		return last
