@@ -38,6 +38,12 @@ var valueMethod = regexp.MustCompile(`^(String|Error|IsZero|(Unm|M)arshal(Text|J
 var leaseIDRenamer = strings.NewReplacer("kv.LeaseID", "LeaseID", "kv type LeaseID", "client type LeaseID",
 	"kv method (LeaseID", "client method (LeaseID", "kv method (*LeaseID", "client method (*LeaseID")
 
+// privateRenamer maps the released names of private types to today's. They appear in declarations, but no program can
+// name them.
+var privateRenamer = strings.NewReplacer("embeds holding", "embeds queueEntry", "(*queueing)", "(*lockOptions)",
+	"(*reading)", "(*readSettings)", "(*sending)", "(*sendOptions)", "(*watching)", "(*watchState)",
+	"(*writing)", "(*writeOptions)")
+
 // withdrawnNames matches the names that only the server and paxosctl used, and that no user doc showed.
 var withdrawnNames = regexp.MustCompile(`^kv type (KeyValue|Op|Response|Span|Txn)\b|^client (func|type|method) [(*]*` +
 	`(TxnReader|Shown(Keys?|Answers)|Branch|BinaryKey|ReadKey|RestoreKeys|ParseInt|NoAnswer)\b`)
@@ -53,7 +59,7 @@ func TestGoClientKeepsTheLastReleasesAPI(t *testing.T) {
 	testutil.Must(t, err)
 	released, current := strings.Split(strings.TrimSpace(string(text)), "\n"), listAPI(t, "../..")
 	for _, line := range released {
-		if _, found := slices.BinarySearch(current, leaseIDRenamer.Replace(line)); !found &&
+		if _, found := slices.BinarySearch(current, privateRenamer.Replace(leaseIDRenamer.Replace(line))); !found &&
 			!withdrawnNames.MatchString(line) {
 			t.Errorf("removed or changed: %s", line)
 		}
