@@ -4,8 +4,6 @@ import (
 	"context"
 	"time"
 
-	clientv3 "go.etcd.io/etcd/client/v3"
-
 	"paxos/test/bench/load"
 	"paxos/test/bench/peers/etcd"
 	"paxos/test/bench/report"
@@ -31,7 +29,7 @@ func busyPlans() []rowSpec {
 
 func (l *largeRun) listAndRenewSteps() []step {
 	const ttl, period, periods = 30 * time.Second, 3 * time.Second, 3
-	var granted []clientv3.LeaseID
+	var granted etcd.Leases
 	return []step{
 		{"fill", report.FillCPU, l.fill},
 		{"list", report.ListCPU, l.workload.ListUnderWrites},

@@ -22,7 +22,7 @@ func (l *Large) ListUnderWrites(ctx context.Context) error {
 }
 
 // RenewSteadily renews each lease once in every period, by a call of its own. The calls are spread evenly.
-func (l *Large) RenewSteadily(ctx context.Context, leases []clientv3.LeaseID, period time.Duration, periods int) error {
+func (l *Large) RenewSteadily(ctx context.Context, leases Leases, period time.Duration, periods int) error {
 	var group errgroup.Group
 	begun := time.Now()
 	for i, lease := range leases {

@@ -204,8 +204,11 @@ func (l *Large) Watch(ctx context.Context, watchers, puts int) error {
 // leaseCallers is the number of callers that grant or renew leases at once.
 const leaseCallers = 64
 
+// Leases lists the ids of leases.
+type Leases []clientv3.LeaseID
+
 // Grant grants this many leases.
-func (l *Large) Grant(ctx context.Context, leases int, ttl time.Duration) ([]clientv3.LeaseID, error) {
+func (l *Large) Grant(ctx context.Context, leases int, ttl time.Duration) (Leases, error) {
 	ids := make([]clientv3.LeaseID, leases)
 	return ids, runConcurrently(leases, leaseCallers, func(i int) error {
 		lease, err := l.client.Grant(ctx, int64(ttl.Seconds()))
