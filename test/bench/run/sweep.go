@@ -48,10 +48,10 @@ func sweepPlans() (plans []rowSpec) {
 // warm-up.
 func (b *bench) measureSweep(ctx context.Context, sys system.System, r *report.Result) error {
 	store, err := sweep.Open(ctx, r.Protocol, sys.(interface{ Machines() *members.Network }).Machines(), r.Keys)
-	defer store.Close()
 	if err != nil {
 		return fmt.Errorf("fill the store: %w", err)
 	}
+	defer store.Close()
 	r.Extra = map[report.Figure]float64{}
 	var sent atomic.Int64
 	// repeat sends a call for this long, and at least once at each machine.

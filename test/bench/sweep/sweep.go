@@ -35,11 +35,17 @@ type Store interface {
 }
 
 // Open connects to a system, and writes this many keys. A tenth as many leases, and service instances, go with them.
-func Open(ctx context.Context, api string, network *members.Network, keys int) (Store, error) {
+func Open(ctx context.Context, api string, network *members.Network, keys int) (s Store, err error) {
 	if api == Consul {
-		return openConsul(ctx, network, keys)
+		s, err = openConsul(ctx, network, keys)
+	} else {
+		s, err = openEtcd(ctx, api, network, keys)
 	}
-	return openEtcd(ctx, api, network, keys)
+	if err != nil {
+		s.Close() // it may have some connections
+		return nil, err
+	}
+	return s, nil
 }
 
 // Calls returns the names of an API's calls.
