@@ -42,7 +42,7 @@ simulated='\./(test/cluster|replica.*)'
 # These take two seconds or more each, so only the gate runs them.
 dear='ReadsWithTheLeaderCutOff|LostValuesOfOneSlot|MachinesAreAddedReplaced|HintsOnMembers|RandomManualMessages|'\
 'LostValueIsHandedOverFromADirectory|HistorySearchWithAKnownCopy|CheckRemovesOnlyWhat|RandomKillsAndRestarts|'\
-'^TestDisasters$|UndoCountsALostValue|IdleLearnersSaveOneInterim|^TestEveryCut$|CounterUnderKillsCuts|'\
+'^TestDisasters$|UndoCountsALostValue|IdleLearnersSaveOneInterim|ServeUnderEveryLinkCut|CounterUnderKillsCuts|'\
 'FollowerThatIsAlwaysThrottled|IfTheNextHasNoChecksum'
 part full 5700
 part_full() {

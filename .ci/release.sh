@@ -71,7 +71,7 @@ part race
 part_race() {
   local single='\./(paxos|acceptor|proposer|learner|internal/(kv|audit|sim)|test/(model.*|cmd/sim|crash|mutants))' drawn=''
   local large='CrashDuringRecovery|Survives?Simulation|LargeValuesComeInPages|FitIntoEveryMessage|OverTheLimit|'
-  large+='TheLargestValueIsLearned|TenThousand|ALearnerLimitsWrongPasswords|NeverRead|MakeRoomForMore'
+  large+='TheLargestValueIsLearned|TenThousand|ALearnerLimitsWrongPasswords|NeverRead|ReleaseMemoryWhenRead'
   prepare_race
   tests -race -cpu 1 -tags $full -skip "$large" $(packages -v -e "$single" -e "$apart" -e '\./test/cluster' \
     -e "$real" -e "$readers")

@@ -16,7 +16,7 @@ GO
   PATH=$BATS_TEST_TMPDIR/bin:$PATH
   {
     echo 'BenchmarkASlotOfOthers-2 20000 1 ns/op 1 B/op 1 allocs/op'
-    for name in Hot/put Command/users=512 ASlot ApplyOfAPut/keys=200000; do
+    for name in PutAndGetOverHTTP/put Command/users=512 ASlot ApplyOfAPut/keys=200000; do
       echo "Benchmark$name-2 20000 51.5 ns/op 1.00 x/op 320 B/op 7 allocs/op"
     done
   } >"$SAYS"
