@@ -47,6 +47,7 @@ func (c *cluster) workloads(ctx context.Context, members bool) ([]*workload, err
 	for _, w := range all {
 		w.rec = newRecorder(c.report)
 		w.rec.keyPrefix = w.keyPrefix
+		w.minCounts["read by the Go client"] = w.minReadsPerLearner
 		if c.second != nil {
 			w.rec.pause = pauseWithMistakes
 		}
