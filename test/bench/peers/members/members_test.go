@@ -17,7 +17,7 @@ import (
 )
 
 func TestMain(m *testing.M) {
-	goleak.VerifyTestMain(m, goleak.IgnoreAnyFunction("paxos/internal/cluster/local.spawn"))
+	goleak.VerifyTestMain(m, goleak.IgnoreAnyFunction("paxos/internal/cluster/local.runOnLockedThread"))
 }
 
 // startScripts starts members that each run a script, and waits until all have logged "ready".
