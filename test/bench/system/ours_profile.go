@@ -19,13 +19,20 @@ func (o *Ours) Profile(ctx context.Context, dir string, seconds int) error {
 	var running sync.WaitGroup
 	for i, n := range nodes {
 		running.Go(func() {
-			text, err := fetch(ctx, fmt.Sprintf("http://%s/debug/pprof/profile?seconds=%d", n.Address, seconds))
-			if err == nil {
-				err = os.WriteFile(filepath.Join(dir, string(n.ID)+".pprof"), []byte(text), 0o644)
+			url, path := "http://"+n.Address+"/debug/pprof/", filepath.Join(dir, string(n.ID))
+			if errs[i] = download(ctx, fmt.Sprint(url, "profile?seconds=", seconds), path+".pprof"); errs[i] == nil {
+				errs[i] = download(ctx, url+"heap", path+".heap")
 			}
-			errs[i] = err
 		})
 	}
 	running.Wait()
 	return errors.Join(errs...)
+}
+
+func download(ctx context.Context, url, path string) error {
+	text, err := fetch(ctx, url)
+	if err != nil {
+		return err
+	}
+	return os.WriteFile(path, []byte(text), 0o644)
 }
