@@ -38,7 +38,7 @@ func (k *historyKeeper) noteProgress(ballot paxos.Ballot, chosen paxos.Slot) {
 func (k *historyKeeper) contradicts(h *paxos.History, log *voteLog) bool {
 	slot := max(1, min(h.End(), k.chosen)) - 1
 	era, known := h.At(slot)
-	v, voted := log.votes[slot]
+	v, voted := log.votes.Get(slot)
 	return known && voted && era.Author != 0 && v.author == k.author && v.author != era.Author
 }
 

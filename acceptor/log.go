@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"slices"
 
+	"paxos/internal/base/dense"
 	"paxos/paxos"
 )
 
@@ -25,7 +26,7 @@ type Shelf interface {
 type voteLog struct {
 	cfg logConfig
 
-	votes   map[paxos.Slot]storedVote
+	votes   dense.Map[paxos.Slot, storedVote]
 	slots   []paxos.Slot  // the keys of votes, sorted
 	bytes   int           // of all values
 	highest paxos.Slot    // the highest accepted slot
@@ -60,18 +61,18 @@ type cacheKey struct {
 }
 
 func newVoteLog(cfg logConfig) voteLog {
-	return voteLog{cfg: cfg, votes: map[paxos.Slot]storedVote{}, floor: 1}
+	return voteLog{cfg: cfg, floor: 1}
 }
 
 // Last implements Votes.
 func (l *voteLog) Last(slot paxos.Slot) paxos.Vote {
-	v := l.votes[slot]
+	v, _ := l.votes.Get(slot)
 	return paxos.Vote{Slot: slot, Ballot: v.ballot, Digest: v.digest}
 }
 
 // Put implements Votes.
 func (l *voteLog) Put(vote paxos.Vote) {
-	old, had := l.votes[vote.Slot]
+	old, had := l.votes.Get(vote.Slot)
 	if !had {
 		i, _ := slices.BinarySearch(l.slots, vote.Slot)
 		l.slots = slices.Insert(l.slots, i, vote.Slot)
@@ -79,7 +80,7 @@ func (l *voteLog) Put(vote paxos.Vote) {
 	l.uncache(&old)
 	value := *vote.Value // the pointer would keep all values of its message in memory
 	v := storedVote{ballot: vote.Ballot, digest: vote.Digest, author: value.Author, size: value.Size(), value: &value}
-	l.votes[vote.Slot] = v
+	l.votes.Set(vote.Slot, v)
 	if l.cachedBytes += v.size; l.cfg.journal != nil {
 		l.cached = append(l.cached, cacheKey{vote.Slot, v.ballot})
 	}
@@ -95,7 +96,7 @@ func (l *voteLog) From(first paxos.Slot) (entries []paxos.Entry, next paxos.Slot
 	next = max(first, l.floor)
 	size := 0
 	for _, slot := range l.slots[i:] {
-		v := l.votes[slot]
+		v, _ := l.votes.Get(slot)
 		if size += v.size; (size > l.cfg.pageBytes && len(entries) > 0) || len(entries) == pageSlots {
 			return entries, next, true
 		}
@@ -133,7 +134,7 @@ func (l *voteLog) page(first paxos.Slot, withValues bool) paxos.Voted {
 // too large to read quickly from the journal.
 func (l *voteLog) peek(slot paxos.Slot) (paxos.Entry, bool) {
 	const quickBytes = 32 << 10
-	v, voted := l.votes[slot]
+	v, voted := l.votes.Get(slot)
 	if !voted || v.value == nil && v.size > quickBytes {
 		return paxos.Entry{}, false
 	}
@@ -150,11 +151,11 @@ func (l *voteLog) raiseChosen(chosen paxos.Slot) {
 func (l *voteLog) truncate(floor paxos.Slot, time paxos.LogTime) {
 	n, _ := slices.BinarySearch(l.slots, floor)
 	for _, slot := range l.slots[:n] {
-		v := l.votes[slot]
+		v, _ := l.votes.Get(slot)
 		l.uncache(&v)
 		l.bytes -= v.size
-		delete(l.votes, slot)
 	}
+	l.votes.DeleteBelow(floor)
 	l.slots = slices.Clone(l.slots[n:])
 	l.floor = max(l.floor, floor)
 	l.time = max(l.time, time)
@@ -172,7 +173,7 @@ func (l *voteLog) uncache(v *storedVote) {
 func (l *voteLog) evict() {
 	for ; len(l.cached) > 0; l.cached = l.cached[1:] {
 		key := l.cached[0]
-		v, has := l.votes[key.slot]
+		v, has := l.votes.Get(key.slot)
 		if !has || v.ballot != key.ballot {
 			continue // truncated or superseded
 		}
@@ -180,7 +181,7 @@ func (l *voteLog) evict() {
 			return
 		}
 		l.uncache(&v)
-		l.votes[key.slot] = v
+		l.votes.Set(key.slot, v)
 	}
 }
 

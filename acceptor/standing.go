@@ -142,7 +142,7 @@ func (a *Acceptor) Status() Status {
 	return Status{
 		Standing: a.standing(), Why: a.WhyNotVoting(), Cluster: a.identity.Cluster, Store: a.identity.Store,
 		Life:    a.life(),
-		Promise: a.voter.Promise, Accepted: len(a.log.votes), Highest: a.log.highest, Chosen: a.log.chosen,
+		Promise: a.voter.Promise, Accepted: len(a.log.slots), Highest: a.log.highest, Chosen: a.log.chosen,
 		Floor: a.log.floor, Led: a.leader.ballot, Silent: a.leader.silentTicks, Configuration: a.known.Configuration,
 		Damaged: a.cfg.Damaged, History: a.history.stored.Recent(),
 	}

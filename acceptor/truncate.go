@@ -126,7 +126,8 @@ func (t *truncation) limitForSlowest(limit paxos.Slot, c *paxos.Configuration, l
 		if slot > limit || paxos.Number(size) <= spareBytes {
 			break
 		}
-		last, size = max(last, slot), size-log.votes[slot].size-slotBytes
+		vote, _ := log.votes.Get(slot)
+		last, size = max(last, slot), size-vote.size-slotBytes
 	}
 	return last
 }

@@ -20,7 +20,7 @@ type cachedBatch struct {
 // Value reads an accepted value back from the journal, so that the acceptor need not keep it in memory. It implements
 // acceptor.Shelf.
 func (d *Disk) Value(slot paxos.Slot, ballot paxos.Ballot) (paxos.Value, error) {
-	at, has := d.positions[slot]
+	at, has := d.positions.Get(slot)
 	if !has {
 		return paxos.Value{}, fmt.Errorf("%s has no value for the slot", d.dir)
 	}

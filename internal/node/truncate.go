@@ -1,6 +1,7 @@
 package node
 
 import (
+	"paxos/internal/base/dense"
 	"paxos/internal/base/failpoint"
 	"paxos/internal/disk/wal"
 	"paxos/paxos"
@@ -9,7 +10,9 @@ import (
 // slotPositions maps each slot to the journal position of its last accepted value. A segment without such a value holds
 // only promises, floors and superseded values. Dropping it loses no promise, because the latest FloorRecord repeats the
 // promise, and a truncation never drops the segment that holds its own FloorRecord.
-type slotPositions map[paxos.Slot]wal.Position
+type slotPositions struct {
+	dense.Map[paxos.Slot, wal.Position]
+}
 
 // update records the position of the slots in rec, if rec holds votes.
 func (p *slotPositions) update(rec paxos.Record, at wal.Position) {
@@ -17,11 +20,8 @@ func (p *slotPositions) update(rec paxos.Record, at wal.Position) {
 	if !ok {
 		return
 	}
-	if *p == nil {
-		*p = slotPositions{}
-	}
 	for _, proposal := range accepted.Proposals {
-		(*p)[proposal.Slot] = at
+		p.Set(proposal.Slot, at)
 	}
 }
 
@@ -30,12 +30,9 @@ func (p *slotPositions) update(rec paxos.Record, at wal.Position) {
 func (d *Disk) drop(floor paxos.Slot) error {
 	failpoint.Hit("truncate-after-sync")
 	first := d.journal.Position().Segment
-	for slot, at := range d.positions {
-		if slot < floor {
-			delete(d.positions, slot)
-		} else {
-			first = min(first, at.Segment)
-		}
+	d.positions.DeleteBelow(floor)
+	for at := range d.positions.Values() {
+		first = min(first, at.Segment)
 	}
 	if first <= d.oldest {
 		return nil

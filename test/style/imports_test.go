@@ -12,6 +12,7 @@ import (
 var tiers = [][]string{
 	{"internal/base/codec", "internal/base/newfile", "internal/base/plaintext", "internal/base/random",
 		"internal/base/sleep", "internal/base/budget", "internal/base/trees", "internal/base/leaseid",
+		"internal/base/dense",
 		"internal/base/silence"},
 	{"paxos", "internal/base/network", "internal/base/pace"},
 	{"internal/rsm", "internal/base/human", "acceptor/internal/trial", "learner/internal/snapshots"},
@@ -101,7 +102,7 @@ var tiers = [][]string{
 var purePackages = []string{"internal/base/codec", "paxos", "internal/rsm", "proposer", "acceptor", "learner",
 	"internal/kv",
 	"internal/session", "internal/base/trees", "internal/base/leaseid", "acceptor/internal/trial",
-	"learner/internal/snapshots"}
+	"learner/internal/snapshots", "internal/base/dense"}
 
 // pureImports are the only standard packages that they may import. hash/maphash has a random seed, so that nobody can
 // choose colliding keys: use it only to speed up lookups, never for output. hash/crc32 detects accidental changes,
@@ -121,6 +122,7 @@ var pureShared = []string{"paxos/internal/base/codec", "paxos/paxos", "paxos/int
 var pureLibraries = map[string][]string{"github.com/tidwall/btree": {"internal/kv", "internal/base/trees"},
 	"paxos/internal/base/trees":     {"internal/kv", "internal/rsm"},
 	"paxos/internal/base/leaseid":   {"internal/kv"},
+	"paxos/internal/base/dense":     {"acceptor"},
 	"paxos/acceptor/internal/trial": {"acceptor"}, "paxos/learner/internal/snapshots": {"learner"},
 	"github.com/cespare/xxhash/v2": {"internal/kv", "paxos"}, "sync/atomic": {"internal/kv"}, "unsafe": {"internal/kv"}}
 
