@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"errors"
 	"fmt"
-	"slices"
 	"strings"
 	"sync"
 	"sync/atomic"
@@ -189,7 +188,7 @@ func (l *Loop) Turn(batch []Item, ticks int) error {
 	}
 	addEffects(effects, l.opts.Role.Flush())
 	now := l.opts.Now()
-	l.events.publish(now, slices.Clone(effects.Events))
+	l.events.publish(now, effects.Events)
 	if l.opts.Meter != nil {
 		l.opts.Meter.Turned(now, len(batch), effects.Events)
 	}

@@ -3,6 +3,7 @@ package node
 import (
 	"sync/atomic"
 	"time"
+	"unique"
 
 	"paxos/paxos"
 )
@@ -33,17 +34,44 @@ type ring struct {
 type chunk struct {
 	first  uint64
 	at     time.Time
-	events []paxos.Event
+	events []keptEvent
+}
+
+// keptEvent is a paxos.Event in less than half the memory.
+type keptEvent struct {
+	parties unique.Handle[eventParties]
+	slot    paxos.Slot
+	count   int
+	kind    paxos.EventKind
+	reason  paxos.Reason
+}
+
+// eventParties holds the large fields of an event. Few combinations of them occur, so events share them.
+type eventParties struct {
+	peer   paxos.NodeID
+	ballot paxos.Ballot
+}
+
+func keepEvent(e *paxos.Event) keptEvent {
+	return keptEvent{unique.Make(eventParties{e.Peer, e.Ballot}), e.Slot, e.Count, e.Kind, e.Reason}
+}
+
+func (e *keptEvent) event() paxos.Event {
+	p := e.parties.Value()
+	return paxos.Event{Kind: e.kind, Peer: p.peer, Ballot: p.ballot, Slot: e.slot, Count: e.count, Reason: e.reason}
 }
 
 func newRing(chunks int) ring { return ring{chunks: make([]atomic.Pointer[chunk], chunks)} }
 
-// publish adds the events of one turn, and drops the oldest chunks that exceed the bounds.
+// publish copies the events of one turn, and drops the oldest chunks that exceed the bounds.
 func (r *ring) publish(at time.Time, events []paxos.Event) {
 	if len(events) == 0 {
 		return
 	}
-	c := &chunk{first: r.last + 1, at: at, events: events}
+	c := &chunk{first: r.last + 1, at: at, events: make([]keptEvent, len(events))}
+	for i := range events {
+		c.events[i] = keepEvent(&events[i])
+	}
 	r.last += uint64(len(events))
 	r.kept += uint64(len(events))
 	head := r.head.Load()
@@ -71,18 +99,19 @@ func (l *Loop) Events(after uint64, limit int, latest bool,
 		lost = chunks[n-1].first - 1 - after
 	}
 	last = after
+	var e paxos.Event // outside the loop, because want makes it escape to the heap
 	for i := len(chunks) - 1; i >= 0; i-- {
 		for j := range chunks[i].events {
-			e := &chunks[i].events[j]
+			e = chunks[i].events[j].event()
 			number := chunks[i].first + uint64(j)
 			last = max(last, number)
-			if number <= after || !want(e) {
+			if number <= after || !want(&e) {
 				continue
 			}
 			if len(list) == 2*limit { // only the newest limit events are needed
 				list = append(list[:0], list[limit:]...)
 			}
-			list = append(list, StampedEvent{number, chunks[i].at, *e})
+			list = append(list, StampedEvent{number, chunks[i].at, e})
 			if len(list) == limit && !latest {
 				return list, last, lost
 			}

@@ -3,6 +3,7 @@ package node_test
 import (
 	"fmt"
 	"math"
+	"reflect"
 	"testing"
 
 	"golang.org/x/sync/errgroup"
@@ -44,6 +45,23 @@ func checkConsecutive(events []node.StampedEvent, from uint64) error {
 		}
 	}
 	return nil
+}
+
+func TestEventsKeepAllTheirFields(t *testing.T) {
+	want := paxos.Event{Kind: paxos.EventRejected, Peer: "a2", Slot: 3, Count: 4, Reason: paxos.Preempted,
+		Ballot: paxos.Ballot{Config: 5, Number: 6, Proposer: "p1", Start: 7}}
+	for field, value := range reflect.ValueOf(want).Fields() {
+		if value.IsZero() {
+			t.Fatalf("the test does not set the field %s", field.Name)
+		}
+	}
+	role := newEventRole()
+	role.step = func(paxos.Envelope) paxos.Effects { return paxos.Effects{Events: []paxos.Event{want}} }
+	l := newLoop(role, &fakeIO{})
+	publishEvents(t, l, 1)
+	if got, _, _ := l.Events(0, 10, true, anyEvent); len(got) != 1 || got[0].Event != want {
+		t.Errorf("the events are %+v, want %+v", got, want)
+	}
 }
 
 func TestEventsAreNumberedWithoutGaps(t *testing.T) {
