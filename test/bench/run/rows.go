@@ -88,7 +88,7 @@ func smallStoreRows() []rowSpec {
 		{name: "idle-cpu", description: "servers' CPU when idle", op: idle, users: members.Size, figure: report.IdleCPU,
 			bound: 1, stretch: 0.5},
 		{name: "put-memory", description: "memory during 5,000 puts a second", op: pacedPut, users: fullLoad,
-			figure: report.PSS, bound: 1.25, stretch: 1},
+			figure: report.PSS, bound: 1.15, stretch: 1},
 		{name: "leader-killed", description: "the leader's machine is killed", op: failoverOp, users: failoverUsers,
 			peers: tunedMachines, figure: report.Outage, bound: 0.3, stretch: 0.1},
 		{name: "leader-silent", description: "the leader's machine is silent", op: silentLeaderOp, users: failoverUsers,
