@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"os"
 	"os/signal"
+	"runtime"
 	"runtime/debug"
 	"syscall"
 
@@ -40,7 +41,7 @@ func Command(role paxos.RoleName) *cobra.Command {
 		if err := readSettings(cmd, env.Network, settings.Read); err != nil {
 			return err
 		}
-		tuning.Start(settings.Tuning)
+		tuneRuntime(settings)
 		return Run(cmd.Context(), settings, env)
 	}
 	return cmd
@@ -57,10 +58,18 @@ func MachineCommand() *cobra.Command {
 		if err := readSettings(cmd, env.Network, settings.Read); err != nil {
 			return err
 		}
-		tuning.Start(settings.Common.Tuning)
+		tuneRuntime(settings.Common)
 		return RunMachine(cmd.Context(), settings, env)
 	}
 	return cmd
+}
+
+// tuneRuntime adapts Go's runtime to the settings.
+func tuneRuntime(s *storeconfig.Settings) {
+	if !s.Pprof {
+		runtime.MemProfileRate = 0 // the samples take over 1 MB, and nobody can read them
+	}
+	tuning.Start(s.Tuning)
 }
 
 func newCommand(name, short string) *cobra.Command {

@@ -26,7 +26,7 @@ const (
 	smallBytes         = 64 << 20
 	minGarbage         = 6 << 20
 	garbageDivisor     = 4
-	collectionsPerTick = 2
+	collectionsPerTick = 3
 )
 
 // After a load, a node would keep the heap that the load needed, because an idle Go program collects only every two

@@ -19,7 +19,7 @@ func TestALargeHeapKeepsLessGarbage(t *testing.T) {
 // live and recent are in MiB: the live heap, and the allocations since the last tick. want is the GC percentage.
 func TestOnlyASmallHeapKeepsLessGarbageUnderALightLoad(t *testing.T) {
 	cases := []struct{ live, recent, want uint64 }{
-		{4, 2, 100}, {20, 2, 30}, {40, 0, 60}, {40, 2, 25}, {40, 40, 50}, {64, 2, 50}}
+		{4, 2, 100}, {20, 2, 30}, {40, 0, 60}, {40, 2, 25}, {40, 60, 50}, {64, 2, 50}}
 	for _, c := range cases {
 		if got := percentFor(c.live<<20, c.recent<<20); uint64(got) != c.want {
 			t.Errorf("%+v: got %d %%", c, got)

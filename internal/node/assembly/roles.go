@@ -43,7 +43,7 @@ const (
 	truncateSlots    = 1 // learners' snapshots are far apart anyway
 	reportSnapshots  = time.Second
 	choresEvery      = 100 * time.Millisecond
-	logBytes         = 4 << 20
+	logBytes         = 2 << 20
 	valueBytes       = 4 << 20 // of values that an acceptor holds in memory; it reads the others from its journal
 )
 
