@@ -21,10 +21,14 @@ func (c *Client) Grant(ctx context.Context, ttl time.Duration, opts ...WriteOpti
 
 // KeepAlive renews a lease once, for its full TTL. It returns [ErrNotFound] if the lease has ended.
 func (c *Client) KeepAlive(ctx context.Context, lease LeaseID) (l Leased, err error) {
-	req := writeRequest(http.MethodPost, leasePath(lease)+"/keepalive", nil, []WriteOption{WithoutKey()})
+	req := renewalRequest(lease)
 	req.idempotent = true // an extra renewal is harmless
 	err = c.write(ctx, req, &l)
 	return l, err
+}
+
+func renewalRequest(lease LeaseID) request {
+	return writeRequest(http.MethodPost, leasePath(lease)+"/keepalive", nil, []WriteOption{WithoutKey()})
 }
 
 // Revoke ends a lease and deletes its keys, in one revision. It returns [ErrNotFound] if the lease
@@ -55,7 +59,7 @@ func leasePath(lease LeaseID) string { return "/lease/" + lease.String() }
 // renewal failed despite retries, so the lease may end at any moment.
 func (c *Client) KeepAliveUntil(ctx context.Context, lease LeaseID) error {
 	start := time.Now()
-	l, err := c.KeepAlive(ctx, lease)
+	l, err := c.renewBefore(ctx, lease, newTimeBudget(ctx).deadline) // the TTL is not known yet
 	switch {
 	case err == nil:
 		l.ID = lease
@@ -87,9 +91,7 @@ func (c *Client) renewLoop(ctx context.Context, first Leased, since time.Time,
 			return nil
 		}
 		start := time.Now()
-		attemptCtx, done := context.WithDeadline(ctx, end)
-		l, err := c.KeepAlive(attemptCtx, lease)
-		done()
+		l, err := c.renewBefore(ctx, lease, end)
 		switch {
 		case err == nil:
 			if since, ttl = start, ttlOf(l); renewed != nil {
@@ -105,6 +107,46 @@ func (c *Client) renewLoop(ctx context.Context, first Leased, since time.Time,
 			}
 		default:
 			return fmt.Errorf("%w: %w", errLost, err)
+		}
+	}
+}
+
+// renewBefore renews a lease before end, even at a cluster that is slow. KeepAlive alone cannot: it gives up each
+// attempt after a few seconds, in case the service hangs, and each new attempt waits from the start. So the first
+// request here may take all the time. If it fails or is late, KeepAlive runs beside it, and the first success counts.
+func (c *Client) renewBefore(ctx context.Context, lease LeaseID, end time.Time) (Leased, error) {
+	ctx, cancel := context.WithDeadline(ctx, end)
+	defer cancel()
+	type result struct {
+		leased Leased
+		err    error
+	}
+	first, second := make(chan result, 1), make(chan result, 1)
+	go func() {
+		var r result
+		r.err = c.write(ctx, renewalRequest(lease), &r.leased)
+		first <- r
+	}()
+	select {
+	case r := <-first:
+		if !errors.Is(r.err, ErrUnknown) {
+			return r.leased, r.err
+		}
+	case <-time.After(min(attemptTimeout, time.Until(end)/3)):
+	}
+	c.lastAddress.Add(1) // the first service may hang
+	go func() {
+		leased, err := c.KeepAlive(ctx, lease)
+		second <- result{leased, err}
+	}()
+	for {
+		select {
+		case r := <-first:
+			if r.err == nil {
+				return r.leased, nil
+			}
+		case r := <-second:
+			return r.leased, r.err
 		}
 	}
 }
