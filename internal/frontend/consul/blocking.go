@@ -55,7 +55,7 @@ func (r *request) readOptions() (o readOptions, err error) {
 // readResult is the result of one read of the store.
 type readResult struct {
 	responses []kv.Response
-	revision  kv.Revision // the store's revision
+	revision  kv.Revision // the revision at which the keys were read
 	newest    kv.Revision // the highest mod revision of the keys that were found
 	// index is the value of X-Consul-Index. It is newest if a single key was requested and found. Otherwise it is the
 	// store's revision, because a deleted key leaves no revision behind.
@@ -132,17 +132,21 @@ const readQueueTimeout = 10 * time.Second
 func (s *Server) readNonblocking(ctx context.Context, r *request, fresh flat.Freshness,
 	ranges []kv.Op) (readResult, error) {
 	var found readResult
-	t := budget.TicketOf(ctx)
-	if t != nil {
-		t.Patience = min(t.Patience, readQueueTimeout)
-	}
-	// Fit repeats the read after each wait for room in the memory budget. All these waits share one time limit,
-	// t.Patience.
-	err := t.Fit(ctx, func() (err error) {
+	err := fitNonblocking(ctx, func() (err error) {
 		found, err = s.readState(ctx, r, fresh, ranges)
 		return err
 	})
 	return found, err
+}
+
+// fitNonblocking calls read, and repeats it after each wait for room in the memory budget. All these waits share one
+// time limit, at most readQueueTimeout.
+func fitNonblocking(ctx context.Context, read func() error) error {
+	t := budget.TicketOf(ctx)
+	if t != nil {
+		t.Patience = min(t.Patience, readQueueTimeout)
+	}
+	return t.Fit(ctx, read)
 }
 
 // shutdownReadTimeout limits a read while the node stops.

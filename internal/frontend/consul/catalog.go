@@ -3,7 +3,6 @@ package consul
 import (
 	"cmp"
 	"context"
-	"slices"
 	"strings"
 	"time"
 
@@ -60,7 +59,7 @@ var catalogRoutes = []catalogRoute{
 }
 
 // watchedNodes is the watchedValue of the list of nodes: the nodes that the request selects.
-func watchedNodes(l *listing) any { return convertAndFilter(l, l.nodes, toNodeJSON) }
+func watchedNodes(l *listing) any { return convertAndFilter(l, l.allNodes(), toNodeJSON) }
 
 // watchedChecks is the watchedValue of the checks in one state. It omits their output, so that a change of only the
 // output wakes no reader.
@@ -112,20 +111,20 @@ func (s *Server) readCatalog(ctx context.Context, r *request, route catalogRoute
 
 // buildAnswer reads the catalog once. If the caller may not read all of it, buildAnswer reads the permitted parts.
 func (c *catalogRead) buildAnswer(ctx context.Context, filter *filter) (answer, error) {
-	found, err := c.read(ctx)
+	decoded, index, err := c.readDecoded(ctx)
 	if denied := err; flat.CodeOf(denied) == kv.FailDenied && c.route.scope != namedService {
 		if c.spans, err = c.server.Catalog.ReadableSpans(ctx, c.caller, c.fresh); len(c.spans) == 0 {
 			return answer{}, cmp.Or(err, denied)
 		}
-		found, err = c.read(ctx)
+		decoded, index, err = c.readDecoded(ctx)
 	}
 	if err != nil {
 		return answer{}, err
 	}
-	l := c.list(found)
+	l := c.list(decoded)
 	l.filter = filter
 	a := c.route.answer(l)
-	a.index = found.index
+	a.index = index
 	return a, l.err
 }
 
@@ -151,18 +150,23 @@ func (c *catalogRead) nodeName() string {
 	return ""
 }
 
-// list returns the nodes and instances of a state that the route's scope and the parameter node-meta select.
-func (c *catalogRead) list(found readResult) *listing {
-	decoded, nodeName := c.decode(found), c.nodeName()
-	unwanted := func(n catalog.Node) bool {
-		return nodeName != "" && !strings.EqualFold(n.Name, nodeName) || !hasMeta(n, c.query["node-meta"])
+// list returns the nodes and instances that the route's scope and the parameter node-meta select.
+func (c *catalogRead) list(decoded *decodedCatalog) *listing {
+	l := &listing{request: c.request, nodes: decoded.nodes, instances: decoded.instances, unhealthy: decoded.unhealthy}
+	nodeName, meta := c.nodeName(), c.query["node-meta"]
+	wanted := func(n catalog.Node) bool {
+		return (nodeName == "" || strings.EqualFold(n.Name, nodeName)) && hasMeta(n, meta)
 	}
-	l := &listing{request: c.request}
-	l.instances = slices.DeleteFunc(slices.Clone(decoded.instances),
-		func(i *catalog.Instance) bool { return unwanted(i.Node) })
+	if nodeName != "" || len(meta) > 0 {
+		onWanted := func(i *catalog.Instance) bool { return wanted(i.Node) }
+		l.nodes = selectItems(l.nodes, wanted)
+		l.instances, l.unhealthy = selectItems(l.instances, onWanted), selectItems(l.unhealthy, onWanted)
+	}
 	if c.route.scope != namedService {
-		// The caller's node exists even without services, because agent/self names it.
-		l.nodes = slices.DeleteFunc(decoded.table.NodesWith(c.server.Catalog.NodeOf(c.peer.Address)), unwanted)
+		own := c.server.Catalog.NodeOf(c.peer.Address)
+		if _, isListed := decoded.table.Node(own.Name); !isListed && wanted(own) {
+			l.emptyNode = &own
+		}
 	}
 	return l
 }

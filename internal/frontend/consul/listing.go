@@ -14,12 +14,37 @@ import (
 // listing is the result of a read of the catalog of services: nodes, and the instances of services on them. Its methods
 // build the answers of Consul's routes; catalogRoutes says which method answers which route. The request's name is the
 // last part of the route's path, such as a service, an ID or a status.
+//
+// Other reads may share the lists, so the methods must not change them.
 type listing struct {
 	*request
 	nodes     []catalog.Node      // sorted by name; none in a read of one service
 	instances []*catalog.Instance // sorted by node and ID
-	filter    *filter             // nil for none
-	err       error               // the first error of the filter
+	unhealthy []*catalog.Instance // the instances that are not passing; none in a read of one service
+	// emptyNode is the caller's node if nodes lacks it, or nil. That node exists even without services or checks,
+	// because agent/self names it.
+	emptyNode *catalog.Node
+	filter    *filter // nil for none
+	err       error   // the first error of the filter
+}
+
+// allNodes returns nodes and emptyNode, sorted by name.
+func (l *listing) allNodes() []catalog.Node {
+	if l.emptyNode == nil {
+		return l.nodes
+	}
+	at, _ := slices.BinarySearchFunc(l.nodes, *l.emptyNode, catalog.CompareNodes)
+	return slices.Concat(l.nodes[:at], []catalog.Node{*l.emptyNode}, l.nodes[at:])
+}
+
+// selectItems returns a new list of the items that are wanted.
+func selectItems[T any](items []T, wanted func(T) bool) (list []T) {
+	for _, item := range items {
+		if wanted(item) {
+			list = append(list, item)
+		}
+	}
+	return list
 }
 
 // matches reports whether the filter selects an item.
@@ -32,7 +57,7 @@ func (l *listing) matches(item any) (matches bool) {
 
 // convertAndFilter converts items to their JSON types, and returns the results that the filter selects.
 func convertAndFilter[Item, Shape any](l *listing, items []Item, convert func(Item) Shape) []Shape {
-	list := []Shape{}
+	list := make([]Shape, 0, len(items))
 	for _, item := range items {
 		if list = append(list, convert(item)); !l.matches(&list[len(list)-1]) {
 			list = list[:len(list)-1]
@@ -51,8 +76,8 @@ func byID[T any](list []T, id func(T) string) map[string]T {
 
 // withRequestedTags returns the instances that have every tag of the request.
 func (l *listing) withRequestedTags() []*catalog.Instance {
-	return slices.DeleteFunc(l.instances, func(i *catalog.Instance) bool {
-		return slices.ContainsFunc(l.query["tag"], func(tag string) bool { return tag != "" && !i.HasTag(tag) })
+	return selectItems(l.instances, func(i *catalog.Instance) bool {
+		return !slices.ContainsFunc(l.query["tag"], func(tag string) bool { return tag != "" && !i.HasTag(tag) })
 	})
 }
 
@@ -77,10 +102,16 @@ func (l *listing) checks(status string) (list []checkJSON) {
 			}
 		}
 	}
-	for _, n := range l.nodes {
-		add(nodeChecksJSON(n))
+	for at := range l.nodes {
+		if n := &l.nodes[at]; len(n.Checks) > 0 {
+			add(nodeChecksJSON(*n))
+		}
 	}
-	for _, i := range l.instances {
+	instances := l.instances
+	if status != "" && status != string(catalog.Passing) && l.filter == nil { // any check may show a filter's error
+		instances = l.unhealthy
+	}
+	for _, i := range instances {
 		add(instanceChecksJSON(i))
 	}
 	slices.SortFunc(list, compareChecks)
@@ -112,7 +143,7 @@ func (l *listing) serviceNames() answer {
 	return jsonAnswer(tags)
 }
 
-func (l *listing) nodeList() answer { return listAnswer(convertAndFilter(l, l.nodes, toNodeJSON)) }
+func (l *listing) nodeList() answer { return listAnswer(convertAndFilter(l, l.allNodes(), toNodeJSON)) }
 
 func (l *listing) nodeWithMap() answer { return l.nodeWith(l.servicesByID()) }
 
@@ -121,10 +152,11 @@ func (l *listing) nodeWithList() answer {
 }
 
 func (l *listing) nodeWith(services any) answer {
-	if len(l.nodes) == 0 {
+	nodes := l.allNodes()
+	if len(nodes) == 0 {
 		return jsonAnswer(nil)
 	}
-	return jsonAnswer(map[string]any{"Node": toNodeJSON(l.nodes[0]), "Services": services})
+	return jsonAnswer(map[string]any{"Node": toNodeJSON(nodes[0]), "Services": services})
 }
 
 func (l *listing) servicesByID() map[string]serviceJSON {
@@ -165,8 +197,8 @@ func (l *listing) healthByID() answer {
 }
 
 func (l *listing) healthByName() answer {
-	list := convertAndFilter(l, slices.DeleteFunc(l.instances, func(i *catalog.Instance) bool {
-		return !strings.EqualFold(i.Name, l.name)
+	list := convertAndFilter(l, selectItems(l.instances, func(i *catalog.Instance) bool {
+		return strings.EqualFold(i.Name, l.name)
 	}), toSummaryJSON)
 	if len(list) == 0 {
 		return errorAnswer(httpErrorf(http.StatusNotFound, "unknown service %.100q on the caller's node", l.name))

@@ -32,6 +32,8 @@ type testNode struct {
 	source  query.Source
 	// afterRead is called once, after the next read and before its caller has the answer.
 	afterRead atomic.Pointer[func() error]
+	// onQuery, unless it is nil, is called before each query.
+	onQuery atomic.Pointer[func(store.Read, *query.Query)]
 }
 
 func newNode(t *testing.T) *testNode {
@@ -47,6 +49,9 @@ func newNode(t *testing.T) *testNode {
 
 // Query implements query.Source.
 func (n *testNode) Query(ctx context.Context, read store.Read, q *query.Query) (query.Answer, error) {
+	if observe := n.onQuery.Load(); observe != nil {
+		(*observe)(read, q)
+	}
 	a, err := n.source.Query(ctx, read, q)
 	if q.Kind == query.Read {
 		if after := n.afterRead.Swap(nil); after != nil {
@@ -54,6 +59,19 @@ func (n *testNode) Query(ctx context.Context, read store.Read, q *query.Query) (
 		}
 	}
 	return a, err
+}
+
+// countQueries returns how many of the queries during a call of do are selected.
+func (n *testNode) countQueries(selects func(store.Read, *query.Query) bool, do func()) int {
+	var count atomic.Int32
+	n.onQuery.Store(new(func(read store.Read, q *query.Query) {
+		if selects(read, q) {
+			count.Add(1)
+		}
+	}))
+	defer n.onQuery.Store(nil)
+	do()
+	return int(count.Load())
 }
 
 func (n *testNode) clientWith(c api.Config) *api.Client {

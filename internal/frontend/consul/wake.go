@@ -1,6 +1,7 @@
 package consul
 
 import (
+	"cmp"
 	"context"
 	"crypto/sha256"
 	"encoding/json"
@@ -46,6 +47,7 @@ func (c *catalogRead) readOnce(ctx context.Context, set *flat.WatchSet, template
 		found, err = c.server.readBlocking(ctx, c.request, c.fresh, c.ranges(template))
 		return err
 	})
+	found.revision = cmp.Or(template.Revision, found.revision)
 	return found, err
 }
 
@@ -123,6 +125,6 @@ func (c *catalogRead) await(ctx context.Context, set *flat.WatchSet, from, throu
 // digest returns a hash of the result of the route's function watchedValue.
 func (c *catalogRead) digest(found readResult) []byte {
 	hash := sha256.New()
-	_ = json.NewEncoder(hash).Encode(c.route.watchedValue(c.list(found))) // neither can fail
+	_ = json.NewEncoder(hash).Encode(c.route.watchedValue(c.list(c.decode(found)))) // neither can fail
 	return hash.Sum(nil)
 }

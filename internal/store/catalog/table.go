@@ -72,15 +72,18 @@ func (t *Table) Node(name string) (n Node, found bool) {
 	return use.Node, found
 }
 
-// NodesWith returns all nodes sorted by name, including extra if there is no node of its name.
-func (t *Table) NodesWith(extra Node) []Node {
-	all := map[string]Node{nameSegment(extra.Name): extra}
+// Nodes returns all nodes, sorted by name.
+func (t *Table) Nodes() []Node {
+	all := map[string]Node{}
 	for segment, use := range t.nodes {
 		all[segment] = use.Node
 	}
 	maps.Copy(all, t.storedNodes)
-	return slices.SortedFunc(maps.Values(all), func(a, b Node) int { return strings.Compare(a.Name, b.Name) })
+	return slices.SortedFunc(maps.Values(all), CompareNodes)
 }
+
+// CompareNodes orders nodes by name.
+func CompareNodes(a, b Node) int { return strings.Compare(a.Name, b.Name) }
 
 // apply adds a key from a read or an event to the table. A deleted key has the version 0. The last two cases are the
 // key of an instance's definition, and a key below it, which has the result of one of the instance's checks.
