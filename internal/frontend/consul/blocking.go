@@ -2,6 +2,7 @@ package consul
 
 import (
 	"context"
+	"errors"
 	"math/rand/v2"
 	"time"
 
@@ -56,6 +57,7 @@ func (r *request) readOptions() (o readOptions, err error) {
 type readResult struct {
 	responses []kv.Response
 	revision  kv.Revision // the revision at which the keys were read
+	compacted kv.Revision // the history below it is gone; 0 also if one key of the store was read
 	newest    kv.Revision // the highest mod revision of the keys that were found
 	// index is the value of X-Consul-Index. It is newest if a single key was requested and found. Otherwise it is the
 	// store's revision, because a deleted key leaves no revision behind.
@@ -68,6 +70,7 @@ func (s *Server) readState(ctx context.Context, r *request, fresh flat.Freshness
 		return readResult{}, err
 	}
 	found := readResult{responses: result.Responses, revision: result.Revision, index: result.Revision}
+	found.compacted = result.Compacted
 	for _, response := range result.Responses {
 		for i := range response.KVs {
 			found.newest = max(found.newest, response.KVs[i].Mod)
@@ -105,23 +108,52 @@ func (s *Server) read(ctx context.Context, r *request, ranges ...kv.Op) (readRes
 	if found.index == found.newest && ranges[0].Range.End == "" {
 		from = found.revision + 1 // the key is unchanged, and its index may be compacted
 	}
-	spans := make([]kv.Span, len(ranges))
-	for i := range ranges {
-		spans[i] = ranges[i].Range.Span
-	}
-	waitCtx, cancel := context.WithDeadline(ctx, o.deadline)
-	defer cancel()
-	defer context.AfterFunc(s.serveCtx, cancel)()
-	found = readResult{}
-	_, err = set.Await(waitCtx, r.caller, from, spans...)
-	if err != nil && waitCtx.Err() == nil {
+	found.responses = nil
+	changed, err := s.awaitKeys(ctx, r, set, keysWait{ranges, from, found, o.deadline})
+	if err != nil {
 		return readResult{}, err
 	}
-	timedOut := err != nil
-	if err = set.UnlessCutOff(ctx, readOnce); timedOut && found.newest <= o.minIndex {
+	if err = set.UnlessCutOff(ctx, readOnce); !changed && found.newest <= o.minIndex {
 		found.index = min(found.index, o.minIndex) // callers would treat a new index as a change
 	}
 	return found, err
+}
+
+// keysWait is what a blocking read of keys waits for.
+type keysWait struct {
+	ranges   []kv.Op
+	from     kv.Revision // the first revision whose changes end the wait
+	first    readResult  // the read before the wait
+	deadline time.Time
+}
+
+// awaitKeys waits for a change of the ranges. It reports false if the wait is over, or the node stops. However short
+// the wait, it finishes its search of the history, unless that takes longer than historySearchTimeout.
+func (s *Server) awaitKeys(ctx context.Context, r *request, set *flat.WatchSet, w keysWait) (changed bool, _ error) {
+	wait := flat.Wait{From: w.from, Until: w.deadline}
+	for _, op := range w.ranges {
+		wait.Spans = append(wait.Spans, op.Range.Span)
+	}
+	var search searchID
+	needsHistory := w.from <= w.first.revision && w.from >= w.first.compacted // a compacted revision ends the wait
+	if needsHistory {
+		search = searchIDOf(s.Status().Cluster, wait)
+		wait.From = max(w.from, s.searches.unchangedThrough(search)+1)
+	}
+	waitCtx, cancel := context.WithDeadline(ctx, w.deadline.Add(historySearchTimeout))
+	defer cancel()
+	defer context.AfterFunc(s.serveCtx, cancel)()
+	_, err := set.AwaitMatch(waitCtx, r.caller, wait)
+	switch {
+	case errors.Is(err, flat.ErrNoMatch):
+		if through, complete := set.Progress(0); complete && needsHistory {
+			s.searches.record(search, through)
+		}
+		return false, nil
+	case err != nil && waitCtx.Err() != nil:
+		return false, nil
+	}
+	return err == nil, err
 }
 
 // readQueueTimeout is how long a read without an index waits for its turns in the memory budget. Consul's clients do

@@ -46,6 +46,7 @@ type Server struct {
 	stop     context.CancelFunc
 
 	lastCatalog atomic.Pointer[decodedCatalog]
+	searches    searches
 }
 
 // A handler returns the answer to a request. It may be called again after the store has refused the caller's login.
