@@ -11,6 +11,7 @@ import (
 	"paxos/internal/kv"
 	"paxos/internal/store"
 	"paxos/internal/store/catalog"
+	"paxos/internal/store/query"
 )
 
 // These tests concern the nodes of the catalog of services. A testNode is a client service with Consul's API.
@@ -170,4 +171,17 @@ func TestListsShowTheServicesThatAUserMayRead(t *testing.T) {
 		`{"Node":"n","Address":"n","Service":{"Service":"web"}}`, authHeader("ann")...)
 	n.expect(200, "", "PUT", registerPath, `{"Name":"cache"}`, authHeader("ann")...)
 	n.expect(200, "_node_maintenance", "GET", "/v1/health/service/cache", "", authHeader("ann")...)
+}
+
+func TestCatalogRegisterAsksOneQuorum(t *testing.T) {
+	n := newNode(t)
+	const body = `{"Node":"n","Address":"10.0.0.1","Service":{"Service":"web","Port":%d}}`
+	n.expect(200, "true", "PUT", externalPath, fmt.Sprintf(body, 80))
+	var reads []store.Read
+	n.onQuery.Store(new(func(read store.Read, _ *query.Query) { reads = append(reads, read) }))
+	n.expect(200, "true", "PUT", externalPath, fmt.Sprintf(body, 81))
+	if len(reads) != 2 || !needsQuorum(reads[0], nil) || reads[1].Consistency != store.Session || reads[1].Seen == 0 {
+		t.Errorf("reads = %+v, want a linearizable one, and then one of a state that is at least as new", reads)
+	}
+	n.expect(200, `"ServicePort":81`, "GET", "/v1/catalog/service/web", "")
 }

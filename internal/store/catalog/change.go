@@ -67,10 +67,11 @@ func rangeOf(s kv.Span) kv.Op { return kv.Op{Range: &kv.Range{Span: s}} }
 // current copy of its node.
 func (r *Registry) change(ctx context.Context, by Caller, l lookup, edit func(*Instance) (*Instance, error)) error {
 	return flat.RetryConflicts(ctx, func() error {
-		old, node, err := r.load(ctx, by, flat.Linearizable, l)
+		old, node, err := r.load(ctx, by, by.fresh, l)
 		if err != nil {
 			return err
 		}
+		by.fresh = flat.Linearizable // after a conflict, the newest state is the least likely to conflict again
 		updated, err := edit(old)
 		if err != nil || updated == old {
 			return err

@@ -103,7 +103,7 @@ func (r *Registry) Bind(ctx context.Context, by store.Caller, d Dependent) ([]kv
 	puts := []kv.Op{{Put: record}}
 	for _, id := range d.Checks {
 		// Programs match on these error texts of Consul.
-		switch state, err := r.readHealth(ctx, Caller{by, Node{Name: d.Node}}, id); {
+		switch state, err := r.readHealth(ctx, Caller{Caller: by, Node: Node{Name: d.Node}}, id); {
 		case err != nil:
 			return nil, err
 		case state == missing:

@@ -58,7 +58,8 @@ func (r *Registry) RegisterExternal(ctx context.Context, caller store.Caller, e 
 		}
 		return nil
 	})
-	if by.Node = service.Node; err == nil && e.Service != nil {
+	// changeNode has made a linearizable read.
+	if by.Node, by.fresh = service.Node, afterQuorum; err == nil && e.Service != nil {
 		_, err = r.Register(ctx, by, Registration{Definition: service})
 	}
 	for _, id := range slices.Sorted(maps.Keys(others)) {

@@ -80,7 +80,8 @@ func (r *Registry) hasFailed(ctx context.Context, by store.Caller, d Dependent) 
 		return true, nil
 	}
 	for _, id := range d.Checks {
-		if state, err := r.readHealth(ctx, Caller{by, Node{Name: d.Node}}, id); err != nil || state != healthy {
+		state, err := r.readHealth(ctx, Caller{Caller: by, Node: Node{Name: d.Node}}, id)
+		if err != nil || state != healthy {
 			return err == nil, err
 		}
 	}

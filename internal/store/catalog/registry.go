@@ -68,7 +68,14 @@ var ErrUnknown = errors.New("unknown")
 type Caller struct {
 	store.Caller
 	Node Node
+	// fresh is the freshness with which change first reads an instance: linearizable, or else afterQuorum.
+	fresh flat.Freshness
 }
+
+// afterQuorum is the freshness of a read that follows a linearizable read of the same call. It needs no quorum: its
+// state is at least as new as any that this node has served, so it has every write that was acknowledged before the
+// call, and any write of the call itself.
+var afterQuorum = flat.Serializable
 
 func (c Caller) unknownIDError(what, id string) error {
 	return fmt.Errorf("%w %s ID %.100q on node %s", ErrUnknown, what, id, c.Node.Name)

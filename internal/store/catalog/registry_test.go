@@ -300,7 +300,7 @@ func TestMirrorAndCheckerActAsTheCatalogsUser(t *testing.T) {
 	other.awaitMirror(1)
 	add := func(r *Registry) error {
 		return other.asCatalogUser(t.Context(), false, func(by store.Caller) error {
-			return r.AddCheck(t.Context(), Caller{by, testCaller.Node}, "a",
+			return r.AddCheck(t.Context(), Caller{Caller: by, Node: testCaller.Node}, "a",
 				Check{ID: "b", TTL: time.Hour, RemoveAfter: 1})
 		})
 	}
