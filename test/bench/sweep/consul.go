@@ -39,9 +39,10 @@ var consulCalls = []consulCall{
 	{"dns", "DNS A {service}.service.consul."},
 	{"dns-srv", "DNS SRV {service}.service.consul."},
 
-	{"put", "PUT kv/{own} " + value},
+	// Our store skips a write that changes nothing, so the values vary.
+	{"put", "PUT kv/{own} {digits}" + value[8:]},
 	{"put-delete", "PUT kv/{own} " + value + "; DELETE kv/{own}?recurse"},
-	{"txn", `PUT txn [{"KV":{"Verb":"get","Key":"{pod}"}},{"KV":{"Verb":"set","Key":"{own}","Value":"dg=="}}]`},
+	{"txn", `PUT txn [{"KV":{"Verb":"get","Key":"{pod}"}},{"KV":{"Verb":"set","Key":"{own}","Value":"{digits}"}}]`},
 	{"acquire-release", "PUT kv/{own}?acquire={session}; PUT kv/{own}?release={session}"},
 	{"register", `PUT catalog/register {"Node":"extra","Address":"10.9.0.1","Service":{"Service":"new","Port":{port}}}`},
 }
@@ -115,13 +116,15 @@ func (s *consulStore) addLockAndInstance(ctx context.Context, i int) error {
 	return err
 }
 
-// Do implements Store. It fills in the placeholders of the call's requests. {pod}, {session}, {service} and {port} vary
-// with n, {own} is a key of this machine, and {filled} is the index after the pods were written.
+// Do implements Store. It fills in the placeholders of the call's requests. {pod}, {session}, {service}, {port} and
+// {digits} vary with n; the eight digits are also valid base64. {own} is a key of this machine, and {filled} is the
+// index after the pods were written.
 func (s *consulStore) Do(ctx context.Context, name string, machine, n int) error {
 	call := consulCalls[slices.IndexFunc(consulCalls, func(c consulCall) bool { return c.name == name })]
 	requests := strings.NewReplacer("{pod}", podKey(n*7919%s.keys), "{own}", fmt.Sprint("own/", machine),
 		"{filled}", s.filled, "{session}", s.sessions[n%len(s.sessions)], "{port}", fmt.Sprint(1+n%60000),
-		"{service}", fmt.Sprint("s", n%(len(s.sessions)/10))).Replace(call.requests)
+		"{service}", fmt.Sprint("s", n%(len(s.sessions)/10)), "{digits}", fmt.Sprintf("%08d", n%1e8),
+	).Replace(call.requests)
 	for request := range strings.SplitSeq(requests, "; ") {
 		if question, isDNS := strings.CutPrefix(request, "DNS "); isDNS {
 			return s.resolve(ctx, machine, question)
