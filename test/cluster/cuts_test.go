@@ -4,6 +4,7 @@ package cluster
 
 import (
 	"cmp"
+	"errors"
 	"fmt"
 	"net/http"
 	"slices"
@@ -12,6 +13,7 @@ import (
 	"testing"
 	"time"
 
+	"paxos/client"
 	"paxos/internal/cluster/local"
 	"paxos/paxos"
 	"paxos/test/support/harness"
@@ -58,6 +60,7 @@ type cutTest struct {
 	names   []string // of the hosts
 	history *history.History
 	watches []*keyWatch
+	readers map[*testcluster.Host]*client.Client // their streams for gets were opened before the cut
 
 	mu      sync.Mutex
 	written []string // the watched keys whose puts were acknowledged
@@ -81,6 +84,7 @@ func runCutTest(t *testing.T, name string, machines int, cut func(*cutTest) cutP
 			}
 			s.api = harness.NewAPI(t, c.HTTP, nodes)
 			s.openWatches()
+			s.openReaders()
 			s.check("cut", cut(s))
 			c.Heal()
 			s.check("repair", nil)
@@ -127,6 +131,7 @@ func (s *cutTest) check(phase string, p cutPattern) {
 	for _, h := range s.With(paxos.ClientRole) {
 		checking.Go(func() {
 			put, get := s.checkIndicators(h, phase)
+			get = errors.Join(get, s.getNewestOnStream(h))
 			id := h.ID(paxos.ClientRole)
 			if put != nil && slices.Contains(puts, id) || get != nil && slices.Contains(gets, id) {
 				s.t.Errorf("after the %s, %s does not serve: put: %v; get: %v", phase, h, put, get)
@@ -142,6 +147,34 @@ func (s *cutTest) putWatched(h *testcluster.Host, key string) {
 		defer s.mu.Unlock()
 		s.written = append(s.written, key)
 	}
+}
+
+func (s *cutTest) openReaders() {
+	s.readers = map[*testcluster.Host]*client.Client{}
+	for _, h := range s.With(paxos.ClientRole) {
+		s.readers[h] = s.Client(h)
+		s.Until("a get on the stream", func() bool {
+			_, isStreamed, err := harness.GetWithin(s.readers[h], "missing", time.Second)
+			return isStreamed && errors.Is(err, client.ErrNotFound)
+		})
+	}
+}
+
+// getNewestOnStream reads the key whose put was acknowledged last, at whichever host, over the stream of h's Go client.
+// A host that is cut off lacks that key, and must refuse the read.
+func (s *cutTest) getNewestOnStream(h *testcluster.Host) error {
+	s.mu.Lock()
+	written := s.written
+	s.mu.Unlock()
+	if len(written) == 0 {
+		return nil
+	}
+	key := written[len(written)-1]
+	_, isStreamed, err := harness.GetWithin(s.readers[h], key, time.Second)
+	if errors.Is(err, client.ErrNotFound) || err == nil && !isStreamed {
+		s.t.Errorf("Get(%s) at %s after its put = %v, streamed: %v", key, h, err, isStreamed)
+	}
+	return err
 }
 
 // putAndGet puts a new key at a host, and reads it with a linearizable get.

@@ -27,7 +27,7 @@ func TestReadsWithoutAnyProposer(t *testing.T) {
 		c.cluster.Heal()
 		after := r.During(2*time.Second, "after")
 		r.Stop()
-		if got.Reads+got.Refusals < 16 || after.Reads < 100 || after.Writes < 10 {
+		if got.Reads+got.Refusals < 16 || after.Reads < 100 || after.Streamed < 10 || after.Writes < 10 {
 			t.Errorf("too little happened: %+v, then %+v", got, after)
 		}
 		c.AwaitEqualStates()

@@ -24,7 +24,7 @@ func TestReadsWithoutAQuorum(t *testing.T) {
 		if got.Reads != 0 || got.Refusals < 8 {
 			t.Errorf("without a quorum %d reads were answered and %d refused", got.Reads, got.Refusals)
 		}
-		if after.Reads < 100 || after.Writes < 10 {
+		if after.Reads < 100 || after.Streamed < 10 || after.Writes < 10 {
 			t.Errorf("too little happened afterwards: %+v", after)
 		}
 		c.AwaitEqualStates()

@@ -3,8 +3,10 @@ package harness
 import (
 	"context"
 	"net/http"
+	"net/http/httptrace"
 	"slices"
 	"strings"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -67,6 +69,17 @@ func (a *API) StoreWith(ids []paxos.NodeID, options ...client.Option) *client.Cl
 	testutil.Must(a.t, err)
 	a.t.Cleanup(s.Close)
 	return s
+}
+
+// GetWithin reads a key with a Go client, and reports whether all attempts went over its stream. The client uses HTTP
+// until that stream is open, and whenever a service declines a read on it.
+func GetWithin(store *client.Client, key string, timeout time.Duration) (text string, isStreamed bool, err error) {
+	ctx, cancel := context.WithTimeout(context.Background(), timeout)
+	defer cancel()
+	var usedHTTP atomic.Bool
+	trace := &httptrace.ClientTrace{GetConn: func(string) { usedHTTP.Store(true) }}
+	got, err := store.Get(httptrace.WithClientTrace(ctx, trace), key)
+	return got.Text(), !usedHTTP.Load(), err
 }
 
 // EnableUsers adds a user who may access the keys with these prefixes. Later requests are sent as that user.

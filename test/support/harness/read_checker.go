@@ -2,8 +2,10 @@ package harness
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"net/http"
+	"slices"
 	"strconv"
 	"sync/atomic"
 	"time"
@@ -15,13 +17,13 @@ import (
 )
 
 // ReadChecker is a load that detects stale reads. Each key has one writer, which writes 1, 2, 3 and so on, so the valid
-// range of every read is known.
+// range of every read is known. At a client service, half of the reads go over the stream of a Go client.
 type ReadChecker struct {
 	*Load
 	api  *API
 	keys []counterKey
 
-	writes, reads, refusals atomic.Int64
+	writes, reads, streamed, refusals atomic.Int64
 }
 
 // counterKey is one key of the load.
@@ -57,8 +59,12 @@ func (a *API) startReadCheckerAt(keys, readers int, nodes []paxos.NodeID) *ReadC
 		r.Go(func(n int) error { return r.write(ctx, store, &r.keys[i], int64(n+1)) })
 	}
 	for _, id := range nodes {
+		getters := []getter{r.getByRequest(id)}
+		if slices.Contains(a.IDs(paxos.ClientRole), id) {
+			getters = append(getters, r.getByClient(a.Store(id))) // the readers share its stream
+		}
 		for n := range readers {
-			r.Go(func(turn int) error { return r.read(id, &r.keys[(n+turn)%keys]) })
+			r.Go(func(turn int) error { return r.read(id, &r.keys[(n+turn)%keys], getters[turn/keys%len(getters)]) })
 		}
 	}
 	return r
@@ -74,22 +80,55 @@ func (r *ReadChecker) write(ctx context.Context, store *client.Client, counter *
 	return nil
 }
 
-func (r *ReadChecker) read(id paxos.NodeID, counter *counterKey) error {
+// readTimeout is how long a node may take to answer or refuse a read.
+const readTimeout = 500 * time.Millisecond
+
+// getter reads a key linearizably at one node. Its errors match client.ErrNotFound or client.ErrUnavailable if the key
+// is missing or the read was refused.
+type getter func(key string) (text string, err error)
+
+func (r *ReadChecker) getByRequest(id paxos.NodeID) getter {
+	return func(key string) (string, error) {
+		status, text, err := r.api.Fetch(id, fmt.Sprint("/kv/", key, "?timeout=", readTimeout))
+		switch {
+		case err != nil || status == http.StatusOK:
+			return string(text), err
+		case status == http.StatusServiceUnavailable || status == http.StatusGatewayTimeout:
+			return "", client.ErrUnavailable
+		case status == http.StatusNotFound:
+			return "", client.ErrNotFound
+		}
+		return "", fmt.Errorf("status %d", status)
+	}
+}
+
+func (r *ReadChecker) getByClient(store *client.Client) getter {
+	return func(key string) (string, error) {
+		text, isStreamed, err := GetWithin(store, key, readTimeout)
+		if err == nil && isStreamed {
+			r.streamed.Add(1)
+		}
+		if errors.Is(err, client.ErrUnknown) { // status 504
+			err = client.ErrUnavailable
+		}
+		return text, err
+	}
+}
+
+func (r *ReadChecker) read(id paxos.NodeID, counter *counterKey, get getter) error {
 	floor := counter.highestSeen.Load()
-	status, text, err := r.api.Fetch(id, "/kv/"+counter.key+"?timeout=500ms")
+	text, err := get(counter.key)
 	ceiling := counter.lastSent.Load()
 	switch {
-	case err != nil:
-		return fmt.Errorf("read at %s: %w", id, err)
-	case status == http.StatusServiceUnavailable || status == http.StatusGatewayTimeout:
+	case errors.Is(err, client.ErrUnavailable):
 		r.refusals.Add(1)
 		return nil
-	case status == http.StatusNotFound:
-		text = []byte("0")
-	case status != http.StatusOK:
-		return fmt.Errorf("read at %s: status %d", id, status)
+	case errors.Is(err, client.ErrNotFound):
+		text = "0"
+	case err != nil:
+		return fmt.Errorf("read at %s: %w", id, err)
 	}
-	value, err := strconv.ParseInt(string(text), 10, 64)
+	value, err := strconv.ParseInt(text, 10, 64)
 	if err != nil || value < floor || value > ceiling {
 		r.api.t.Errorf("STALE: %s at %s is %q; %d was acknowledged or read before this read began, "+
 			"%d was sent before it ended", counter.key, id, text, floor, ceiling)
@@ -99,15 +138,16 @@ func (r *ReadChecker) read(id paxos.NodeID, counter *counterKey) error {
 	return nil
 }
 
-// ReadCounts counts acknowledged writes, valid reads and refused reads.
-type ReadCounts struct{ Writes, Reads, Refusals int64 }
+// ReadCounts counts acknowledged writes, valid reads and refused reads. Streamed counts the reads that found their key
+// over the stream of a Go client.
+type ReadCounts struct{ Writes, Reads, Streamed, Refusals int64 }
 
 func (r *ReadChecker) counts() ReadCounts {
-	return ReadCounts{r.writes.Load(), r.reads.Load(), r.refusals.Load()}
+	return ReadCounts{r.writes.Load(), r.reads.Load(), r.streamed.Load(), r.refusals.Load()}
 }
 
 func (t ReadCounts) since(old ReadCounts) ReadCounts {
-	return ReadCounts{t.Writes - old.Writes, t.Reads - old.Reads, t.Refusals - old.Refusals}
+	return ReadCounts{t.Writes - old.Writes, t.Reads - old.Reads, t.Streamed - old.Streamed, t.Refusals - old.Refusals}
 }
 
 // During waits for at least the given time, and returns what happened meanwhile.
@@ -116,8 +156,8 @@ func (r *ReadChecker) During(length time.Duration, what string) ReadCounts {
 	before := r.counts()
 	sleep.For(r.api.t.Context(), length)
 	got := r.counts().since(before)
-	r.api.t.Logf("%s, %v: %d writes acknowledged, %d reads right, %d refused",
-		what, length, got.Writes, got.Reads, got.Refusals)
+	r.api.t.Logf("%s, %v: %d writes acknowledged, %d reads right (%d on streams), %d refused",
+		what, length, got.Writes, got.Reads, got.Streamed, got.Refusals)
 	return got
 }
 
@@ -145,7 +185,7 @@ func (a *API) CheckReadsThrough(what string, findLeader func() paxos.NodeID, fau
 		a.t.Errorf("%s: %d reads were answered and %d refused; reads do not need a leader",
 			what, got.Reads, got.Refusals)
 	}
-	if got.Writes < 20 || after.Writes < 10 || after.Reads < 100 {
+	if got.Writes < 20 || got.Streamed < 50 || after.Writes < 10 || after.Reads < 100 || after.Streamed < 10 {
 		a.t.Errorf("%s: too little happened: %+v, then %+v", what, got, after)
 	}
 	a.AwaitEqualStates()

@@ -126,11 +126,10 @@ func (l CheckedLoad) End(what string) {
 	l.Counters.End(what)
 	l.reads.Stop()
 	got := l.reads.counts()
-	l.api.t.Logf("beside them %d writes, and %d reads of which none was stale; %d reads were refused",
-		got.Writes,
-		got.Reads, got.Refusals)
-	if got.Reads == 0 {
-		l.api.t.Error("no read was answered")
+	l.api.t.Logf("beside them %d writes, and %d reads (%d on streams) of which none was stale; %d were refused",
+		got.Writes, got.Reads, got.Streamed, got.Refusals)
+	if got.Streamed == 0 || got.Streamed == got.Reads {
+		l.api.t.Errorf("%d reads were answered, %d of them on streams; want some of each kind", got.Reads, got.Streamed)
 	}
 }
 
