@@ -84,7 +84,8 @@ func (f *fakeService) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	_, _ = w.Write(answer)
 }
 
-// write serves a write to the URL path /root/rest. If refused is true, it has already sent a problem.
+// write serves a write. root is the first segment of the URL's path, and rest follows it. If refused is true, write has
+// already sent a problem.
 func (f *fakeService) write(w http.ResponseWriter, r *http.Request, root, rest string) (answer []byte, refused bool) {
 	body, _ := io.ReadAll(r.Body)
 	old, exists := f.keys[rest]

@@ -154,7 +154,7 @@ func compareOutputs(t *testing.T, theirs, ours *etcdctlTarget) {
 	t.Logf("%d commands have equal outputs", equal)
 }
 
-// checkRefusedCommands checks that changes of members and downgrades through etcd's API are refused as unimplemented.
+// checkRefusedCommands checks that etcd's API refuses changes of members and downgrades, and names the refused method.
 func checkRefusedCommands(t *testing.T, ours *etcdctlTarget) {
 	members, _ := ours.runLine(t, "member list")
 	id, _, _ := strings.Cut(members, ",")
