@@ -8,6 +8,7 @@ import (
 	"net"
 	"net/netip"
 	"os"
+	"os/exec"
 	"path/filepath"
 	"runtime"
 	"slices"
@@ -162,6 +163,9 @@ func (n *Network) DialOver(ctx context.Context, protocol, address string) (conn 
 	})
 	return conn, err
 }
+
+// Start starts a command on a machine. No wrapper runs before it, so its processor time is its own.
+func (n *Network) Start(machine int, cmd *exec.Cmd) error { return n.inNamespace(machine, cmd.Start) }
 
 // Delay returns a quantile of the time that packets between machines have taken so far; 0 without a delay.
 func (n *Network) Delay(q float64) time.Duration {
