@@ -48,7 +48,7 @@ func (k *systemFactory) build(ctx context.Context, program string) (string, erro
 func (k *systemFactory) buildIn(ctx context.Context, dir, pkg string) (string, error) {
 	k.mu.Lock()
 	defer k.mu.Unlock()
-	program := filepath.Base(pkg)
+	program := filepath.Base(strings.TrimSuffix(pkg, "/v3"))
 	path := filepath.Join(k.bin, program)
 	if k.built[path] {
 		return path, nil

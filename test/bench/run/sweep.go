@@ -1,8 +1,10 @@
 package run
 
 import (
+	"cmp"
 	"context"
 	"fmt"
+	"path/filepath"
 	"sync/atomic"
 	"time"
 
@@ -14,7 +16,8 @@ import (
 	"paxos/test/bench/system"
 )
 
-// sweepOp measures the servers' CPU for each call of package sweep, with one caller at each machine.
+// sweepOp measures the CPU for each call of package sweep, with one caller at each machine. For an API it is the
+// servers' CPU, and for a command-line tool that of the tool.
 const sweepOp = report.Sweep
 
 // sweepPlans returns a row for each call of each API, on a small store and on one ten times as large.
@@ -23,6 +26,7 @@ func sweepPlans() (plans []rowSpec) {
 		{"etcd", sweep.Etcd, etcdMachines},
 		{"client", sweep.Client, etcdMachines},
 		{"consul", sweep.Consul, "consul" + report.OnMachines + " " + sweep.Consul},
+		{"paxosctl", sweep.Paxosctl, "etcd" + report.OnMachines + " " + sweep.Etcdctl},
 	} {
 		for _, call := range sweep.Calls(api.protocol) {
 			for _, keys := range []int{2000, 20_000} {
@@ -44,10 +48,37 @@ func sweepPlans() (plans []rowSpec) {
 	return plans
 }
 
-// measureSweep fills a store, and then measures the servers' CPU time for each call, in microseconds, after a short
-// warm-up.
+// openSweep fills a store. If the cell's protocol is a tool, it builds that tool first.
+func (b *bench) openSweep(ctx context.Context, sys system.System, c report.Cell) (sweep.Store, error) {
+	network := sys.(interface{ Machines() *members.Network }).Machines()
+	var program string
+	var err error
+	switch c.Protocol {
+	case sweep.Paxosctl:
+		program, err = b.factory.build(ctx, "paxosctl")
+	case sweep.Etcdctl:
+		program, err = b.factory.buildIn(ctx, filepath.Join(b.factory.root, "test", "bench"), sweep.EtcdctlPackage)
+	default:
+		return sweep.Open(ctx, c.Protocol, network, c.Keys)
+	}
+	if err != nil {
+		return nil, err
+	}
+	return sweep.OpenTool(ctx, c.Protocol, program, network, c.Keys)
+}
+
+// sweepCPU returns the seconds of CPU that the store's tool has taken so far, or else those of the servers.
+func sweepCPU(sys system.System, store sweep.Store) (float64, error) {
+	if tool, ok := store.(*sweep.Tool); ok {
+		return tool.CPU().Seconds(), nil
+	}
+	usage, err := system.MeasureUsage(sys.Processes())
+	return usage.CPU, err
+}
+
+// measureSweep fills a store, and then measures the CPU time for each call, in microseconds, after a short warm-up.
 func (b *bench) measureSweep(ctx context.Context, sys system.System, r *report.Result) error {
-	store, err := sweep.Open(ctx, r.Protocol, sys.(interface{ Machines() *members.Network }).Machines(), r.Keys)
+	store, err := b.openSweep(ctx, sys, r.Cell)
 	if err != nil {
 		return fmt.Errorf("fill the store: %w", err)
 	}
@@ -70,26 +101,17 @@ func (b *bench) measureSweep(ctx context.Context, sys system.System, r *report.R
 	}
 	for _, call := range sweep.Calls(r.Protocol) {
 		b.setStatus("%s: %s", r.Cell, call)
-		meter := &usageMeter{pids: sys.Processes()}
-		err := repeat(call, b.interval/30)
-		before := sent.Load()
-		if err == nil {
-			err = meter.during(func() error { return repeat(call, b.interval/8) })
-		}
-		if err != nil {
+		if err := repeat(call, b.interval/30); err != nil {
 			return fmt.Errorf("%s: %w", call, err)
 		}
-		r.Extra[report.CallCPU(call)] = 1e6 * (meter.after.CPU - meter.before.CPU) / float64(sent.Load()-before)
+		sentBefore := sent.Load()
+		before, errBefore := sweepCPU(sys, store)
+		err := repeat(call, b.interval/8)
+		after, errAfter := sweepCPU(sys, store)
+		if err := cmp.Or(errBefore, err, errAfter); err != nil {
+			return fmt.Errorf("%s: %w", call, err)
+		}
+		r.Extra[report.CallCPU(call)] = 1e6 * (after - before) / float64(sent.Load()-sentBefore)
 	}
 	return nil
-}
-
-func (s *usageMeter) during(run func() error) error {
-	if err := s.begin(); err != nil {
-		return err
-	}
-	if err := run(); err != nil {
-		return err
-	}
-	return s.end()
 }

@@ -48,8 +48,14 @@ func Open(ctx context.Context, api string, network *members.Network, keys int) (
 	return s, nil
 }
 
-// Calls returns the names of an API's calls.
+// Calls returns the names of the calls of an API or a tool.
 func Calls(api string) (names []string) {
+	if api == Paxosctl || api == Etcdctl {
+		for _, c := range toolCalls {
+			names = append(names, c.name)
+		}
+		return names
+	}
 	if api == Consul {
 		for _, c := range consulCalls {
 			names = append(names, c.name)
