@@ -26,11 +26,15 @@ const (
 	barWidth      = 170
 )
 
-// Chart returns an SVG image with one panel for each comparison (row) that has a required ratio and was measured on
-// simulated machines. Each panel has our bar above etcd's.
-func Chart(list []Comparison) (string, error) {
-	list = slices.DeleteFunc(rowsWithBound(list), func(c Comparison) bool {
-		return !c.Ours.HasMachines() || len(c.Ratios()) == 0
+// Chart returns an SVG image with one panel for each comparison (row) of the groups that was measured on simulated
+// machines, through etcd's client. Each panel has our bar above etcd's.
+func Chart(all []Comparison) (string, error) {
+	var list []Comparison
+	for _, g := range groups {
+		list = append(list, g.selectRows(all)...)
+	}
+	list = slices.DeleteFunc(list, func(c Comparison) bool {
+		return !c.Ours.HasMachines() || c.Ours.Protocol != "grpc" || len(c.Ratios()) == 0
 	})
 	if len(list) == 0 {
 		return "", errors.New("no row of machines has been measured")

@@ -2,6 +2,7 @@ package report
 
 import (
 	"encoding/xml"
+	"slices"
 	"strings"
 	"testing"
 )
@@ -9,12 +10,13 @@ import (
 // machinesComparison returns a benchmark result from three simulated machines, in which our p50 is 12 ms at the slowest
 // machine, and etcd's is 15 ms at its leader and 24 ms at its slowest machine.
 func machinesComparison(f Figure) Comparison {
-	ours := Result{Cell: Cell{System: "paxos" + OnMachines}, P50: 12,
+	ours := Result{Cell: Cell{System: "paxos" + OnMachines, Protocol: "grpc"}, P50: 12,
 		Machines: []MachineResult{{P50: 10, Leader: true}, {P50: 12}, {P50: 11}}}
 	etcd := Result{Cell: Cell{System: "etcd" + OnMachines}, P50: 24,
 		Machines: []MachineResult{{P50: 24}, {P50: 15, Leader: true}, {P50: 23}}}
 	return Comparison{
-		Row:   Row{Description: "a < b", Ours: ours.Cell, Peers: []Cell{etcd.Cell}, Figure: f, Bound: 1},
+		Row: Row{Name: "put-latency", Description: "a < b", Ours: ours.Cell, Peers: []Cell{etcd.Cell}, Figure: f,
+			Bound: 1},
 		Pairs: []Pair{{Ours: ours, Peers: []Result{etcd}}},
 	}
 }
@@ -34,12 +36,15 @@ func TestTextShowsEachMachine(t *testing.T) {
 }
 
 func TestChartDrawsMeasuredRowsOfMachinesToScale(t *testing.T) {
-	unmeasured, loopback := machinesComparison(P50), machinesComparison(P50)
-	unmeasured.Pairs, loopback.Ours.System = nil, "paxos"
-	if _, err := Chart([]Comparison{unmeasured, loopback}); err == nil {
+	omitted := slices.Repeat([]Comparison{machinesComparison(P50)}, 4)
+	omitted[0].Name, omitted[0].Pairs = "get-latency", nil
+	omitted[1].Name, omitted[1].Ours.System = "put-rate", "paxos"
+	omitted[2].Name, omitted[2].Ours.Protocol = "client-gets", "client"
+	omitted[3].Name, omitted[3].Ours.Op = "sweep-etcd-get-2000", Sweep
+	if _, err := Chart(omitted); err == nil {
 		t.Error("a chart without rows is not refused")
 	}
-	svg, err := Chart([]Comparison{unmeasured, machinesComparison(P50), loopback})
+	svg, err := Chart(append(omitted, machinesComparison(P50)))
 	if err != nil {
 		t.Fatal(err)
 	}

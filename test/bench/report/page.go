@@ -9,21 +9,30 @@ import (
 	"paxos/internal/base/figures"
 )
 
-// blocks maps the name of each generated part of a Markdown page to its generator: the tables (see Row.Table), and
-// the list of hosts. In the page, a block lies between beginMarker, with its name, and endMarker, as in
+// A block is a generated part of a Markdown page. It lies between beginMarker, with its name, and endMarker, as in
 // internal/base/figures.
-var blocks = map[string]func([]Comparison) string{
-	"rows":    func(list []Comparison) string { return rowTable(list, "rows") },
-	"large":   func(list []Comparison) string { return rowTable(list, "large") },
-	"tails":   func(list []Comparison) string { return rowTable(list, "tails") },
-	"sweep":   sweepTable,
-	"sources": hostList,
-}
-
 const (
 	beginMarker = "<!-- bench: "
 	endMarker   = "<!-- end -->"
 )
+
+// block returns the content of a block: the table of a group (see Row.Group), or the list of hosts.
+func block(name string, list []Comparison) (content string, err error) {
+	switch i := slices.IndexFunc(groups, func(g group) bool { return g.name == name }); {
+	case i >= 0:
+		content = rowTable(groups[i].selectRows(list))
+	case name == Sweep:
+		content = sweepTable(list)
+	case name == "sources":
+		content = hostList(list)
+	default:
+		return "", fmt.Errorf("there is no block %q", name)
+	}
+	if len(rowsWithBound(list)) == 0 {
+		content = "Not measured yet.\n"
+	}
+	return content, nil
+}
 
 // Page returns a page's text with its blocks regenerated.
 func Page(text string, list []Comparison) (string, error) {
@@ -33,7 +42,7 @@ func Page(text string, list []Comparison) (string, error) {
 		out.WriteString(before)
 		if !more {
 			if found == 0 {
-				return "", fmt.Errorf("there is no line %q in it", beginMarker+"rows -->")
+				return "", fmt.Errorf("there is no line %q in it", beginMarker+"NAME -->")
 			}
 			return out.String(), nil
 		}
@@ -42,13 +51,9 @@ func Page(text string, list []Comparison) (string, error) {
 		if !ok || !closed || strings.Contains(inside, beginMarker) {
 			return "", fmt.Errorf("a block has no end: a line %q is missing", endMarker)
 		}
-		table, known := blocks[name]
-		if !known {
-			return "", fmt.Errorf("there is no block %q", name)
-		}
-		content := "Not measured yet.\n"
-		if len(rowsWithBound(list)) > 0 {
-			content = table(list)
+		content, err := block(name, list)
+		if err != nil {
+			return "", err
 		}
 		out.WriteString(beginMarker + name + " -->\n\n" + content + "\n" + endMarker)
 		text = after

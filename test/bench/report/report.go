@@ -122,9 +122,6 @@ func (f Figure) unit() string {
 	return string(f)
 }
 
-// IsTail reports whether f describes the slowest requests. The docs show these figures in a separate table.
-func (f Figure) IsTail() bool { return f == P99 || f == P999 || f == Slowest || f == SmallP99 }
-
 // LowerIsBetter reports whether a lower value is better.
 func (f Figure) LowerIsBetter() bool { return f != Rate }
 

@@ -6,6 +6,7 @@ import (
 	"math"
 	"os"
 	"path/filepath"
+	"regexp"
 	"strings"
 	"testing"
 )
@@ -111,15 +112,15 @@ func TestPageBlocksAreRegenerated(t *testing.T) {
 		Machine: Machine{Cores: 2, Memory: "8 GiB", Disk: "ext4", Kernel: "linux", Go: "go1"}}
 	etcd := []Result{newResult("etcd", 10000, 1)}
 	list := []Comparison{
-		{Row: Row{Name: "puts", Description: "puts of all", Ours: newResult("paxos", 0, 0).Cell,
+		{Row: Row{Name: "put-rate", Description: "puts of all", Ours: newResult("paxos", 0, 0).Cell,
 			Figure: Rate, Bound: 3},
 			Source: source,
 			Pairs: []Pair{{Ours: newResult("paxos", 31000, 1), Peers: etcd},
 				{Ours: newResult("paxos", 29000, 1), Peers: etcd}}},
-		{Row: Row{Name: "before", Description: "against before", Figure: Rate, Peers: []Cell{{System: "paxos/before"}}},
+		{Row: Row{Name: "get-rate", Description: "against before", Figure: Rate, Peers: []Cell{{System: "paxos/before"}}},
 			Pairs: []Pair{{Ours: newResult("paxos/now", 500, 1), Peers: []Result{newResult("paxos/before", 100, 1)}}}},
 	}
-	const page = "# A\n<!-- bench: rows -->\nstale table\n<!-- end -->\nbetween\n<!-- bench: sources -->\n<!-- end " +
+	const page = "# A\n<!-- bench: rates -->\nstale table\n<!-- end -->\nbetween\n<!-- bench: sources -->\n<!-- end " +
 		"-->\nbehind\n"
 	text, err := Page(page, list)
 	if err != nil {
@@ -147,8 +148,8 @@ func TestPageBlocksAreRegenerated(t *testing.T) {
 		t.Errorf("regenerating changes the page: %v", err)
 	}
 	second := list[0]
-	second.Description, second.Commit, second.Figure = "slow puts", "def5678", P99
-	text, err = Page(page+"<!-- bench: tails -->\n<!-- end -->", append(list, second))
+	second.Name, second.Description, second.Commit = "steady-large", "slow puts", "def5678"
+	text, err = Page(page+"<!-- bench: latency -->\n<!-- end -->", append(list, second))
 	if err != nil || strings.Count(text, "Measured on") != 1 || strings.Count(text, "puts of all") != 1 ||
 		strings.Index(text, "slow puts") < strings.Index(text, "behind") {
 		t.Errorf("want the host once, and each row in its own table: %v\n%s", err, text)
@@ -156,11 +157,22 @@ func TestPageBlocksAreRegenerated(t *testing.T) {
 	if text, err := Page(page, list[1:]); err != nil || strings.Count(text, "Not measured yet.") != 2 {
 		t.Errorf("with no row that has a bound, want two empty blocks: %v\n%s", err, text)
 	}
-	for _, broken := range []string{"no block", "<!-- bench: rows -->\n", "<!-- bench: nothing -->\n<!-- end -->",
-		"<!-- bench: rows -->\n<!-- bench: sources -->\n<!-- end -->"} {
+	for _, broken := range []string{"no block", "<!-- bench: rates -->\n", "<!-- bench: nothing -->\n<!-- end -->",
+		"<!-- bench: rates -->\n<!-- bench: sources -->\n<!-- end -->"} {
 		if _, err := Page(broken, list); err == nil {
 			t.Errorf("Page accepts the malformed page %q", broken)
 		}
+	}
+}
+
+func TestPageOrderDoesNotDependOnTheOrderOfMeasurements(t *testing.T) {
+	var list []Comparison
+	for _, name := range []string{"rest-puts", "client-gets", "put-rate"} {
+		list = append(list, Comparison{Row: Row{Name: name, Description: name, Bound: 1}})
+	}
+	text, err := Page("<!-- bench: rates -->\n<!-- end -->", list)
+	if err != nil || !regexp.MustCompile(`(?s)client-gets.*put-rate.*rest-puts`).MatchString(text) {
+		t.Errorf("want the order of the group: %v\n%s", err, text)
 	}
 }
 

@@ -3,6 +3,7 @@ package report
 import (
 	"cmp"
 	"fmt"
+	"maps"
 	"slices"
 	"strings"
 )
@@ -11,7 +12,7 @@ import (
 // documentation shows their results in a table of their own.
 const Sweep = "sweep"
 
-// CallCPU returns the name under which Result.More has the servers' CPU time for one call of a sweep.
+// CallCPU returns the name under which Result.Extra has the CPU time for one call of a sweep.
 func CallCPU(call string) Figure { return Figure(call + ", µs") }
 
 // sweepTable returns a Markdown table with a line for each API. A ratio is our figure divided by that of the peer, the
@@ -19,7 +20,6 @@ func CallCPU(call string) Figure { return Figure(call + ", µs") }
 // ratios, and names the calls at which the peer is better. Each call is measured with two sizes of the store, and the
 // worse ratio counts.
 func sweepTable(list []Comparison) string {
-	var apis []string
 	ratios := map[string]map[string]float64{} // by API and call
 	for _, c := range list {
 		if c.Ours.Op != Sweep {
@@ -27,13 +27,13 @@ func sweepTable(list []Comparison) string {
 		}
 		api, call, _ := strings.Cut(c.Description, " ")
 		if ratios[api] == nil {
-			apis, ratios[api] = append(apis, api), map[string]float64{}
+			ratios[api] = map[string]float64{}
 		}
 		ratios[api][call] = max(ratios[api][call], Median(c.Ratios()))
 	}
 	var b strings.Builder
 	b.WriteString("| API | calls | median ratio | calls that we lose |\n| --- | ---: | ---: | --- |\n")
-	for _, api := range apis {
+	for _, api := range slices.Sorted(maps.Keys(ratios)) {
 		var all []float64
 		var lost []string
 		for call, ratio := range ratios[api] {

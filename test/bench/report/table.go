@@ -49,28 +49,12 @@ func rowsWithBound(list []Comparison) []Comparison {
 	return slices.DeleteFunc(slices.Clone(list), func(c Comparison) bool { return c.Bound == 0 })
 }
 
-// Table returns the name of the page's block that shows a row. Each block answers one question of users.
-func (r Row) Table() string {
-	switch {
-	case r.Ours.Op == Sweep:
-		return "sweep"
-	case r.Figure.IsTail():
-		return "tails"
-	case r.Ours.Keys > 0:
-		return "large"
-	}
-	return "rows"
-}
-
-// rowTable returns a Markdown table of the rows of one block. It omits the bounds, which only Text shows.
-func rowTable(list []Comparison, block string) string {
+// rowTable returns a Markdown table of rows. It omits the bounds, which only Text shows.
+func rowTable(list []Comparison) string {
 	var b strings.Builder
 	b.WriteString("| load | unit | ours | peer | ratio | lowest–highest |\n")
 	b.WriteString("| --- | --- | ---: | ---: | ---: | ---: |\n")
-	for _, c := range rowsWithBound(list) {
-		if c.Table() != block {
-			continue
-		}
+	for _, c := range list {
 		ours, peer, _ := c.Medians()
 		ratios := c.Ratios()
 		median := formatFactor(Median(ratios))

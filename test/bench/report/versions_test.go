@@ -44,4 +44,9 @@ func TestThePageShowsTheResults(t *testing.T) {
 		t.Errorf("docs/design/performance.md differs from docs/figures/bench/bench.json (%v); "+
 			"go run ./test/cmd/bench -table rewrites it", err)
 	}
+	for _, c := range rowsWithBound(f.Rows) {
+		if !strings.Contains(string(page), beginMarker+c.Group()+" -->") {
+			t.Errorf("no block of the page shows the row %s", c.Name)
+		}
+	}
 }

@@ -111,16 +111,18 @@ func TestEveryRowCanBeMeasured(t *testing.T) {
 }
 
 // The page shows the rows with a required ratio ("demanded"). It sums up those of the sweep.
-func TestEachTableHasAtMost30Rows(t *testing.T) {
+func TestEachDemandedRowIsInAGroupOfAtMost30(t *testing.T) {
 	rows, err := selectRows("demanded")
 	if err != nil {
 		t.Fatal(err)
 	}
 	counts := map[string]int{}
 	for _, r := range rows {
-		counts[r.Table()]++
+		if counts[r.Group()]++; r.Group() == "" {
+			t.Errorf("the row %s is in none of the groups of package report", r.Name)
+		}
 	}
-	delete(counts, "sweep")
+	delete(counts, report.Sweep)
 	for table, count := range counts {
 		if count > 30 {
 			t.Errorf("the table %q has %d rows", table, count)
