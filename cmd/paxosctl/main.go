@@ -6,6 +6,7 @@ import (
 	"os"
 
 	"paxos/internal/ctl"
+	_ "paxos/internal/ctl/minheap" // delays the first garbage collection
 )
 
 func main() {

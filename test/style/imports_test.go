@@ -64,7 +64,7 @@ var tiers = [][]string{
 	// Above rest and below the programs: the code that the four programs and paxosctl share, so that a local cluster
 	// runs the same code as the programs.
 	{"internal/service", "internal/cluster/kube"},
-	{"internal/ctl/cli", "internal/ctl/guard"},
+	{"internal/ctl/cli", "internal/ctl/guard", "internal/ctl/minheap"},
 	{"internal/ctl/keys", "internal/ctl/inspect", "internal/ctl/transfer", "internal/ctl/member", "internal/ctl/local",
 		"internal/ctl/auth", "internal/ctl/bench", "internal/ctl/show", "internal/ctl/undo"},
 	{"internal/ctl/backup"},
