@@ -42,17 +42,49 @@ func (pr *Printer) Print(v any, table func(row func(cells ...any))) error {
 	}
 	out := bufio.NewWriter(pr.Out) // tabwriter writes each cell and each gap by itself
 	w := tabwriter.NewWriter(out, 0, 0, 2, ' ', 0)
+	var line []byte
 	table(func(cells ...any) {
-		texts := make([]string, len(cells))
-		for i, c := range cells {
-			texts[i] = fmt.Sprint(c)
+		line = line[:0]
+		for _, c := range cells {
+			line = append(fmt.Append(line, c), '\t')
 		}
-		fmt.Fprintln(w, strings.TrimRight(strings.Join(texts, "\t"), "\t"))
+		line = append(bytes.TrimRight(line, "\t"), '\n')
+		_, _ = w.Write(line) // out keeps the error for Flush
 	})
 	return cmp.Or(w.Flush(), out.Flush())
 }
 
 func (pr *Printer) PrintJSON(v any, indent string) error { return WriteJSON(pr.Out, v, indent) }
+
+// PrintKeysJSON writes what Print writes for keys as JSON. It encodes one key at a time, because a buffer for all of
+// them costs as much CPU as the encoding.
+func (pr *Printer) PrintKeysJSON(all client.Keys) error {
+	keys := all.Keys
+	if len(keys) == 0 {
+		return pr.PrintJSON(all, "  ")
+	}
+	var frame, key bytes.Buffer
+	all.Keys = keys[:0]
+	if err := WriteJSON(&frame, all, "  "); err != nil {
+		return err
+	}
+	before, after, _ := strings.Cut(frame.String(), "[]") // the keys are the first field
+	out, enc := bufio.NewWriterSize(pr.Out, 64<<10), json.NewEncoder(&key)
+	enc.SetEscapeHTML(false)
+	enc.SetIndent("    ", "  ")
+	separator := before + "[\n    "
+	for i := range keys {
+		key.Reset()
+		if err := enc.Encode(&keys[i]); err != nil {
+			return err
+		}
+		_, _ = out.WriteString(separator) // out keeps the error for Flush
+		_, _ = out.Write(client.ShownJSON(bytes.TrimSuffix(key.Bytes(), []byte("\n"))))
+		separator = ",\n    "
+	}
+	_, _ = out.WriteString("\n  ]" + after)
+	return out.Flush()
+}
 
 // WriteJSON writes v with keys as REST shows them, and without HTML escapes.
 func WriteJSON(to io.Writer, v any, indent string) error {

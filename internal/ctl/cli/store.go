@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"strings"
 	"time"
+	"unicode/utf8"
 
 	"github.com/spf13/cobra"
 
@@ -85,9 +86,14 @@ const maxShownRunes = 100
 
 // ShortValue returns a value, shortened for a table.
 func ShortValue(k client.KV) string {
-	text := k.Text()
-	if runes := []rune(text); len(runes) > maxShownRunes {
-		return human.Cell(string(runes[:maxShownRunes])) + "…"
+	text, runes := k.Text(), 0
+	for i := range text {
+		if runes++; runes > maxShownRunes {
+			if text = text[:i]; !utf8.ValidString(text) {
+				text = string([]rune(text)) // U+FFFD for each invalid byte is shorter than its escape
+			}
+			return human.Cell(text) + "…"
+		}
 	}
 	return human.Cell(text)
 }

@@ -170,8 +170,11 @@ func (g *getCmd) printRange(ctx context.Context, p *cli.Cluster, span client.Key
 	if all.Page != "" {
 		g.Note("%d keys in all; --limit left some out", all.Count)
 	}
-	if g.Format == "value" || g.Format == "ndjson" {
+	switch g.Format {
+	case "value", "ndjson":
 		return nil
+	case "json":
+		return g.PrintKeysJSON(all)
 	}
 	return g.Print(all, func(row func(...any)) { g.rows(row, all.Keys) })
 }
