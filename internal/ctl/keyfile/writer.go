@@ -142,7 +142,7 @@ func encodeCell(text string) string {
 		return text
 	}
 	cell := strings.TrimSuffix(string(jsonLine(text)), "\n")
-	if splitFormula.MatchString(text) {
+	if hasSplitFormula(text) {
 		cell = escapeSeparators.Replace(cell)
 	}
 	return cell
@@ -155,6 +155,11 @@ var (
 	splitFormula     = regexp.MustCompile(`[;|\t\n][\s"]*[=+\-@]`)
 	escapeSeparators = strings.NewReplacer(";", `\u003b`, "|", `\u007c`)
 )
+
+// hasSplitFormula skips the slow regular expression for a text without a separator.
+func hasSplitFormula(text string) bool {
+	return strings.ContainsAny(text, ";|\t\n") && splitFormula.MatchString(text)
+}
 
 // These match text that spreadsheets change: numbers that they reformat, dates, times and truth values.
 var (
@@ -169,7 +174,7 @@ func isSpreadsheetSafe(text string) bool {
 		return true
 	}
 	switch {
-	case strings.ContainsRune("=+-@", rune(text[0])), splitFormula.MatchString(text): // a formula
+	case strings.ContainsRune("=+-@", rune(text[0])), hasSplitFormula(text): // a formula
 		return false
 	case strings.EqualFold(text, "true"), strings.EqualFold(text, "false"):
 		return false
