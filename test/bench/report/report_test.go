@@ -117,7 +117,8 @@ func TestPageBlocksAreRegenerated(t *testing.T) {
 			Source: source,
 			Pairs: []Pair{{Ours: newResult("paxos", 31000, 1), Peers: etcd},
 				{Ours: newResult("paxos", 29000, 1), Peers: etcd}}},
-		{Row: Row{Name: "get-rate", Description: "against before", Figure: Rate, Peers: []Cell{{System: "paxos/before"}}},
+		{Row: Row{Name: "get-rate", Description: "against before", Figure: Rate,
+			Peers: []Cell{{System: "paxos/before"}}},
 			Pairs: []Pair{{Ours: newResult("paxos/now", 500, 1), Peers: []Result{newResult("paxos/before", 100, 1)}}}},
 	}
 	const page = "# A\n<!-- bench: rates -->\nstale table\n<!-- end -->\nbetween\n<!-- bench: sources -->\n<!-- end " +
