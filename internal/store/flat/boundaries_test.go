@@ -6,6 +6,7 @@ import (
 	"sync"
 	"sync/atomic"
 	"testing"
+	"testing/synctest"
 
 	"paxos/internal/kv"
 	"paxos/internal/store"
@@ -89,6 +90,29 @@ func TestProgressWaitsForUndeliveredEvents(t *testing.T) {
 	if own, ok := set.ProgressOf(w); !allOK || !ok || all != written || own != written {
 		t.Errorf("after delivering %d: Progress = %d, %v; ProgressOf = %d, %v", written, all, allOK, own, ok)
 	}
+}
+
+func TestFeedOutlivesItsLastSetUntilItsPollEnds(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		s := newMemoryStore(t)
+		watchBriefly := func() *feed {
+			set := s.NewWatchSet()
+			defer set.Close()
+			_, _, err := set.Add(t.Context(), store.Caller{}, Watch{Span: kv.Span{Key: "k"}})
+			testutil.Must(t, err)
+			synctest.Wait() // the feed polls now
+			return set.feed
+		}
+		first := watchBriefly()
+		if watchBriefly() != first || first.ctx.Err() != nil {
+			t.Error("the feed ended during its poll")
+		}
+		_, err := s.Do(t.Context(), store.Caller{}, kv.Txn{Then: []kv.Op{{Put: &kv.Put{Key: "k"}}}})
+		testutil.Must(t, err)
+		if synctest.Wait(); first.ctx.Err() == nil || watchBriefly() == first {
+			t.Error("the unused feed goes on after its poll")
+		}
+	})
 }
 
 // blockingSource lets a read see its state, and then holds its answer until the test sends on release.

@@ -114,27 +114,34 @@ func (s *Store) joinFeed(by store.Caller, after *query.Answer) *feed {
 	return f
 }
 
-// leave undoes one joinFeed. The feed stops when its last WatchSet has left.
+// leave undoes one joinFeed. It does not interrupt the feed's poll, even for the last WatchSet: that would close the
+// connection to the learner, and the next watch would have to open a new one.
 func (f *feed) leave() {
 	f.store.feeds.mu.Lock()
 	defer f.store.feeds.mu.Unlock()
-	if f.sets--; f.sets == 0 {
+	f.sets--
+}
+
+// stopIfUnused stops a feed that has no WatchSet, and reports whether it did.
+func (f *feed) stopIfUnused() bool {
+	f.store.feeds.mu.Lock()
+	defer f.store.feeds.mu.Unlock()
+	if f.sets == 0 {
 		f.unregister()
 	}
+	return f.sets == 0
 }
 
 // unregister stops a feed, so that the next caller gets a new one. The caller must hold feeds.mu.
 func (f *feed) unregister() {
 	f.stop()
-	if f.store.feeds.byUser[f.user] == f {
-		delete(f.store.feeds.byUser, f.user)
-	}
+	delete(f.store.feeds.byUser, f.user)
 }
 
-// run polls and applies the answers, until a poll fails or the feed is stopped.
+// run polls and applies the answers, until a poll fails or the feed is unused after one.
 func (f *feed) run() {
 	defer f.reserved.Release()
-	for limit := f.store.node.CutOffAfter(); ; {
+	for limit := f.store.node.CutOffAfter(); !f.stopIfUnused(); {
 		a, wanted, err := f.poll(limit)
 		// If a watcher was added during the poll and needs more values, poll again, so that it need not read the
 		// history.
