@@ -53,9 +53,15 @@ var storeCalls = []storeCall{
 		func(c caller) error { return errorOf(c.ours.Count(c, pods)) }},
 	{"newest", func(c caller) error { return errorOf(c.etcd.Get(c, "pods/", v3.WithLastCreate()...)) }, nil},
 	{"watch-open",
-		func(c caller) error { return c.watchEtcd("pods/", prefix, v3.WithCreatedNotify()) }, nil},
+		func(c caller) error { return c.watchEtcd(c.etcd, "pods/", prefix, v3.WithCreatedNotify()) }, nil},
+	{"watch-stream", // unlike watch-open, it leaves the server without a stream between two calls
+		func(c caller) error {
+			stream := v3.NewWatcher(c.etcd)
+			defer stream.Close()
+			return c.watchEtcd(stream, "pods/", prefix, v3.WithCreatedNotify())
+		}, nil},
 	{"watch-old",
-		func(c caller) error { return c.watchEtcd(c.pod(), v3.WithRev(2)) },
+		func(c caller) error { return c.watchEtcd(c.etcd, c.pod(), v3.WithRev(2)) },
 		func(c caller) error {
 			for _, err := range c.ours.Watch(c, client.One(c.pod()), client.WatchFrom(uint64(2))) {
 				return err
@@ -120,10 +126,10 @@ var storeCalls = []storeCall{
 }
 
 // watchEtcd opens a watch, waits for its first response, and cancels it.
-func (c caller) watchEtcd(key string, options ...v3.OpOption) error {
+func (c caller) watchEtcd(stream v3.Watcher, key string, options ...v3.OpOption) error {
 	ctx, cancel := context.WithCancel(c)
 	defer cancel()
-	response, open := <-c.etcd.Watch(ctx, key, options...)
+	response, open := <-stream.Watch(ctx, key, options...)
 	if !open {
 		return errors.New("the watch has ended")
 	}
