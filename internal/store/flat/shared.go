@@ -62,9 +62,10 @@ func (s *Store) ask(ctx context.Context, by store.Caller, fresh Freshness, q *qu
 	t.DropAnswer()
 	options.by = store.Caller{Identity: by.Identity, Token: by.Token} // learners get only these fields
 	key := readKey{options, string(q.Append(nil)), t != nil}
-	read, first := s.shared.join(key, &s.node.Budget, t.Caller())
-	if first {
-		go s.readAll(key, read)
+	read := s.shared.join(key, &s.node.Budget, t.Caller())
+	if read == nil { // nobody can join this read, so it needs no goroutine and no ticket of its own
+		defer s.startNext(key)
+		return s.askUnshared(ctx, options, q)
 	}
 	leave := func() { s.shared.leave(key, read) }
 	if err := s.awaitShared(ctx, read); err != nil {
@@ -117,25 +118,34 @@ func (s *Store) askUnshared(ctx context.Context, options queryOptions, q *query.
 	return a, err
 }
 
-// readAll runs the shared reads for a readKey, one after the other, until no caller waits.
-func (s *Store) readAll(key readKey, read *sharedRead) {
-	q, err := query.ReadQuery([]byte(key.query)) // a copy: the first caller may leave and change its own
-	for ; read != nil; read = s.shared.takeNext(key) {
+// startNext starts the read that waits behind the one that has ended, if there is one.
+func (s *Store) startNext(key readKey) {
+	read := s.shared.takeNext(key)
+	if read == nil {
+		return
+	}
+	go func() {
+		defer s.startNext(key)
+		q, err := query.ReadQuery([]byte(key.query)) // a copy: a caller may leave and change its own
 		if read.err = err; err == nil {
 			read.answer, read.err = s.askUnshared(&read.ticket, key.queryOptions, q)
 		}
 		read.bytes = read.answer.Bytes()
 		context.AfterFunc(&read.ticket, read.ticket.Release)
 		close(read.done)
-	}
+	}()
 }
 
-// join returns the read that a caller waits for. If first is true, no read with this key is in flight, and the caller
-// must start this one. Otherwise it is queued in r.next, behind the read in flight.
-func (r *sharedReads) join(key readKey, b *budget.Budget, caller string) (read *sharedRead, first bool) {
+// join returns the read that a caller waits for, which is queued behind the read in flight. It returns nil if no read
+// with this key is in flight. The caller must then read by itself, and call Store.startNext afterwards.
+func (r *sharedReads) join(key readKey, b *budget.Budget, caller string) *sharedRead {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	read, inFlight := r.next[key]
+	if !inFlight {
+		r.next[key] = nil
+		return nil
+	}
 	if read == nil {
 		if !key.isCharged {
 			b = &budget.Budget{}
@@ -144,12 +154,10 @@ func (r *sharedReads) join(key readKey, b *budget.Budget, caller string) (read *
 		read = &sharedRead{ticket: b.Ticket(ctx, caller, nil, budget.Forever), cancel: cancel,
 			done: make(chan struct{})}
 		read.ticket.Copies = func(int64) int64 { return 0 } // each caller reserves memory for its own copies
-	}
-	read.callers++
-	if r.next[key] = nil; inFlight {
 		r.next[key] = read
 	}
-	return read, !inFlight
+	read.callers++
+	return read
 }
 
 // leave removes a caller from a read. The last caller cancels the read, which also releases the memory of its answer.
