@@ -242,3 +242,17 @@ func awaitLock(ctx context.Context, r *store.Reader, await store.AwaitFunc, p st
 	places, _, err := r.Places(ctx, store.Read{Timeout: time.Minute}, q, await)
 	return p.In(places), err
 }
+
+func TestAwaitSlotNeedsTheLoopOnlyForASlotThatIsNotApplied(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		s, r := storetest.New(t)
+		put, err := s.Put(t.Context(), store.Call{}, "a", nil)
+		testutil.Must(t, err)
+		synctest.Wait()
+		defer blockLoop(t, s)()
+		testutil.Must(t, r.AwaitSlot(t.Context(), put.Command.Slot, time.Second))
+		if err := r.AwaitSlot(t.Context(), put.Command.Slot+1, time.Second); errorCode(err) != serve.NotAppliedYet {
+			t.Errorf("AwaitSlot of the next slot = %v, want %s", err, serve.NotAppliedYet)
+		}
+	})
+}

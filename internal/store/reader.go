@@ -33,6 +33,7 @@ type Reader struct {
 
 	users            atomic.Pointer[kv.Users] // nil until the loop's first iteration
 	minUsersRevision atomic.Uint64            // see RequireRights
+	applied          atomic.Uint64            // the first slot that was not applied when the loop's last turn ended
 
 	linearizable *serve.Gatherer[*Lookup]
 	waiters      sync.Pool // of *lookupWaiter
@@ -46,6 +47,7 @@ func NewReader(n *Node, m *kv.Machine) *Reader {
 	r.linearizable.HoldsAll = true
 	r.waiters.New = newLookupWaiter
 	n.Loop.AfterTurns(r.observeUsers)
+	n.Loop.AfterTurns(func() { r.applied.Store(uint64(m.Applied())) })
 	return r
 }
 
@@ -160,6 +162,9 @@ func (r *Reader) Applied(ctx context.Context, by Caller) (kv.UserView, error) {
 
 // AwaitSlot waits until a slot is applied.
 func (r *Reader) AwaitSlot(ctx context.Context, slot paxos.Slot, timeout time.Duration) error {
+	if paxos.Slot(r.applied.Load()) > slot { // the usual case, which needs no turn of the loop
+		return nil
+	}
 	ctx, cancel := context.WithTimeout(ctx, timeout)
 	defer cancel()
 	if err := r.Loop.Await(ctx, func() bool { return r.Machine.Applied() > slot }); err != nil {
