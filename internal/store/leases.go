@@ -19,6 +19,19 @@ type Lease struct {
 	KeysHidden bool
 }
 
+// LeaseAt returns a lease with the time that remains at a log time.
+func LeaseAt(l kv.LeaseInfo, now paxos.LogTime) Lease {
+	if now >= l.Due {
+		return Lease{LeaseInfo: l}
+	}
+	return Lease{LeaseInfo: l, Remaining: min(l.Due-now, l.TTL)}
+}
+
+// NoLeaseError returns the error for a read of a lease that does not exist.
+func NoLeaseError(id kv.LeaseID) error {
+	return serve.NewError(NoLease, fmt.Sprintf("there is no lease %v", id), "it has ended, or never was")
+}
+
 // LeaseResult is the result of a command about a lease.
 type LeaseResult struct {
 	Lease

@@ -109,7 +109,7 @@ func (l *Lookup) answer(e paxos.Envelope, err error) {
 		l.Source.Revision, l.Source.Applied, l.behind = r.Machine.Revision(), r.Machine.Applied(), r.Behind()
 		view := kv.UserView{}
 		if r.observeUsers(); l.Keys == nil {
-			l.view = r.Machine.View()
+			l.view, l.Source.LogTime = r.Machine.View(), r.LogTime()
 		} else {
 			view, l.denied = r.viewAs(r.Machine, l.Read.Caller)
 		}

@@ -197,23 +197,9 @@ func (r *Reader) LeaseFrom(ctx context.Context, read Read, id kv.LeaseID) (Lease
 	}
 	l, found := view.Lease(id)
 	if !found {
-		return Lease{}, source, serve.NewError(NoLease, fmt.Sprintf("there is no lease %v", id),
-			"it has ended, or never was")
+		return Lease{}, source, NoLeaseError(id)
 	}
-	lease, err := r.WithRemaining(ctx, l)
+	lease := LeaseAt(l, source.LogTime)
 	lease.KeysHidden = view.MayReadLease(id) != nil
-	return lease, source, err
-}
-
-// WithRemaining returns the lease with its remaining time.
-func (r *Reader) WithRemaining(ctx context.Context, l kv.LeaseInfo) (Lease, error) {
-	var now paxos.LogTime
-	if err := r.Inspect(ctx, func() { now = r.LogTime() }); err != nil {
-		return Lease{}, r.Stuck(err)
-	}
-	left := paxos.LogTime(0)
-	if now < l.Due {
-		left = min(l.Due-now, l.TTL)
-	}
-	return Lease{LeaseInfo: l, Remaining: left}, nil
+	return lease, source, nil
 }

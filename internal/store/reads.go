@@ -45,6 +45,8 @@ type Source struct {
 	// Age bounds how stale the state is, in ms: it has every write that was acknowledged longer ago. Age is -1 if it is
 	// unknown.
 	Age int64
+	// LogTime is the learner's estimate of the log time at the read. Only Reader.State sets it.
+	LogTime paxos.LogTime
 }
 
 // Reads are the reads that a client service needs: internal/store/learners implements them, and

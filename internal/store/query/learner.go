@@ -45,7 +45,7 @@ func (l Learner) Query(ctx context.Context, read store.Read, q *Query) (Answer, 
 		Users: view.UsersRevision(), UsersEnabled: view.Status().Enabled, OnDisk: view.OnDisk(), Source: source}
 	switch q.Kind {
 	case Lease:
-		err = l.lease(ctx, view, q, &a)
+		err = a.fillLease(ctx, view, q)
 	case Hash:
 		a.Number, err = hash(ctx, view, q.Revision)
 	default:
@@ -83,7 +83,7 @@ func (l Learner) awaitFeed(ctx context.Context, read store.Read, q *Query) store
 	return read
 }
 
-func (l Learner) lease(ctx context.Context, view kv.UserView, q *Query, a *Answer) error {
+func (a *Answer) fillLease(ctx context.Context, view kv.UserView, q *Query) error {
 	info, found := view.Lease(q.Lease)
 	if !found {
 		return nil
@@ -93,11 +93,7 @@ func (l Learner) lease(ctx context.Context, view kv.UserView, q *Query, a *Answe
 	} else if fail := view.MayReadLease(q.Lease); fail != nil {
 		return store.FailureError(fail)
 	}
-	lease, err := l.Reader.WithRemaining(ctx, info)
-	if err != nil {
-		return err
-	}
-	a.Leases = []store.Lease{lease}
+	a.Leases = []store.Lease{store.LeaseAt(info, a.Source.LogTime)}
 	return q.Reserve(budget.TicketOf(ctx), a.Bytes())
 }
 
