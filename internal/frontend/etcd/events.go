@@ -6,6 +6,7 @@ import (
 	"google.golang.org/protobuf/encoding/protowire"
 
 	"paxos/internal/kv"
+	"paxos/internal/store"
 )
 
 // One change may go to thousands of watchers, so responses with events are encoded straight from the store's events,
@@ -27,6 +28,7 @@ const (
 	keyField, createField, modField, versionField         = 1, 2, 3, 4
 	valueField, leaseField                                = 5, 6
 	keysField, moreField, countField                      = 2, 3, 4
+	leasesField, leaseIDField                             = 2, 1
 )
 
 // encoder appends protobuf fields to b, or only counts their bytes. It leaves out zeros, as protobuf does. It drops the
@@ -159,4 +161,18 @@ func (r *keysResponse) encodeItem(e *encoder, i int) {
 		e.number(moreField, protowire.EncodeBool(r.More))
 		e.number(countField, uint64(r.Count))
 	}
+}
+
+// encodeLeases returns a pb.LeaseLeasesResponse. It is small beside the list, so it is encoded at once.
+func encodeLeases(header headerFields, leases []store.Lease) encodedMessage {
+	const numberBytes = 1 + binary.MaxVarintLen64 // with its tag
+	e := encoder{b: make([]byte, 0, 2+len(header)*numberBytes+len(leases)*(2+numberBytes))}
+	e.header(&header)
+	b := e.b
+	for i := range leases {
+		id := uint64(leases[i].ID) // never 0, which protobuf would omit
+		b = append(b, leasesField<<3|byte(protowire.BytesType), byte(1+protowire.SizeVarint(id)), leaseIDField<<3)
+		b = binary.AppendUvarint(b, id)
+	}
+	return b
 }

@@ -10,6 +10,7 @@ import (
 	"pgregory.net/rapid"
 
 	"paxos/internal/kv"
+	"paxos/internal/store"
 )
 
 func TestEventEncodingMatchesProtobuf(t *testing.T) {
@@ -37,6 +38,23 @@ func TestEventEncodingMatchesProtobuf(t *testing.T) {
 		}
 		want, err := proto.Marshal(message)
 		if got := encodeAll(&r); err != nil || !bytes.Equal(got, want) {
+			t.Fatalf("got %x, want %x (%v)", got, want, err)
+		}
+	})
+}
+
+func TestLeasesEncodingMatchesProtobuf(t *testing.T) {
+	rapid.Check(t, func(t *rapid.T) {
+		h := rapid.Make[headerFields]().Draw(t, "header")
+		message := &pb.LeaseLeasesResponse{
+			Header: &pb.ResponseHeader{ClusterId: h[0], MemberId: h[1], Revision: int64(h[2]), RaftTerm: h[3]}}
+		var leases []store.Lease
+		for _, id := range rapid.SliceOf(rapid.Uint64Min(1)).Draw(t, "ids") {
+			leases = append(leases, store.Lease{LeaseInfo: kv.LeaseInfo{ID: kv.LeaseID(id)}})
+			message.Leases = append(message.Leases, &pb.LeaseStatus{ID: int64(id)})
+		}
+		want, err := proto.Marshal(message)
+		if got := encodeLeases(h, leases); err != nil || !bytes.Equal(got, want) {
 			t.Fatalf("got %x, want %x (%v)", got, want, err)
 		}
 	})

@@ -94,8 +94,11 @@ func (r registrar) RegisterService(desc *grpc.ServiceDesc, service any) {
 }
 
 func (s *Server) unaryHandler(m grpc.MethodDesc) grpc.StreamHandler {
-	if m.MethodName == "Range" {
+	switch m.MethodName {
+	case "Range":
 		return s.serveRange
+	case "LeaseLeases":
+		return s.serveLeases
 	}
 	return func(service any, stream grpc.ServerStream) error {
 		response, err := m.Handler(service, stream.Context(), stream.RecvMsg, nil)

@@ -9,6 +9,7 @@ import (
 
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
+	"google.golang.org/grpc"
 
 	"paxos/internal/kv"
 	"paxos/internal/store/flat"
@@ -154,15 +155,14 @@ func (s *leaseService) LeaseTimeToLive(ctx context.Context,
 	return out, nil
 }
 
-func (s *leaseService) LeaseLeases(ctx context.Context, _ *pb.LeaseLeasesRequest) (*pb.LeaseLeasesResponse, error) {
-	a, err := s.askLearner(ctx, flat.Linearizable, &query.Query{Kind: query.Leases})
+// serveLeases serves LeaseLeases. Like serveRange, it encodes the answer without building a protobuf message.
+func (s *Server) serveLeases(_ any, stream grpc.ServerStream) error {
+	if err := stream.RecvMsg(&pb.LeaseLeasesRequest{}); err != nil {
+		return err
+	}
+	a, err := s.askLearner(stream.Context(), flat.Linearizable, &query.Query{Kind: query.Leases})
 	if err != nil {
-		return nil, err
+		return err
 	}
-	out := &pb.LeaseLeasesResponse{Header: s.header(a.Revision), Leases: make([]*pb.LeaseStatus, len(a.Leases))}
-	statuses := make([]pb.LeaseStatus, len(a.Leases))
-	for i := range a.Leases {
-		statuses[i].ID, out.Leases[i] = int64(a.Leases[i].ID), &statuses[i]
-	}
-	return out, nil
+	return stream.SendMsg(encodeLeases(s.headerFields(a.Revision), a.Leases))
 }
