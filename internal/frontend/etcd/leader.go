@@ -66,13 +66,26 @@ func (l leaderMapping) proposerOf(member paxos.NodeID) (found paxos.NodeID) {
 
 func shareMachine(a, b paxos.NodeID) bool { return a.Machine() != "" && a.Machine() == b.Machine() }
 
+// mappedLeader is a result of leaderID. It is valid until the status is replaced, which follows each change of the
+// leader or of gossip.
+type mappedLeader struct {
+	status *edge.Status
+	id     uint64
+}
+
 // leaderID returns the id of the member that represents the leader, or 0 if no proposer leads.
 func (s *Server) leaderID() uint64 {
-	if s.Status().Leader == "" {
+	now := s.Status()
+	if now.Leader == "" {
 		return 0
 	}
-	l := s.leaderMapping()
-	return l.memberOf(l.leader)
+	last := s.lastLeader.Load()
+	if last == nil || last.status != now {
+		l := s.leaderMapping()
+		last = &mappedLeader{now, l.memberOf(l.leader)}
+		s.lastLeader.Store(last)
+	}
+	return last.id
 }
 
 // MoveLeader implements pb.MaintenanceServer.

@@ -86,6 +86,7 @@ type Server struct {
 	codec           codec
 	meters          meters
 	lastLimits      atomic.Pointer[fetchedLimits]
+	lastLeader      atomic.Pointer[mappedLeader]
 	methods         map[string]methodMeter // by path
 
 	grpcConns, httpConns *httpbase.Queue
