@@ -55,11 +55,12 @@ func (s *Store) Lease(ctx context.Context, call Call, command any) (LeaseResult,
 		out.ID, out.Remaining = revoked.ID, 0
 		return out, nil
 	}
-	if call.Key == "" {
+	fresh, mayBeOld := s.freshnessOfResult(ctx, applied.Command)
+	if !mayBeOld {
 		return out, nil
 	}
-	// With an idempotency key, this may be the outcome of an earlier request. So read the remaining time.
-	current, err := s.Reads.Lease(ctx, Read{Caller: call.Caller, Timeout: time.Until(deadline)}, out.ID)
+	current, err := s.Reads.Lease(ctx, Read{Caller: call.Caller, Freshness: fresh, Timeout: time.Until(deadline)},
+		out.ID)
 	var e *serve.Error
 	switch {
 	case err == nil:

@@ -63,13 +63,9 @@ func (s *Store) Acquire(ctx context.Context, call Call, request Acquire) (PlaceR
 	if err != nil || !out.Held && request.Stay && request.NoWait {
 		return out, err
 	}
-	if !out.Held || call.Key != "" {
-		seen := applied.Command.Slot
-		if call.Key != "" {
-			seen = 0 // the outcome may be that of an earlier request, so read linearizably
-		}
-		out.Place, err = s.Reads.Place(ctx, Read{Caller: call.Caller, Freshness: freshnessAfter(seen),
-			Timeout: time.Until(deadline)}, request.Queue, out.Place)
+	if fresh, mayBeOld := s.freshnessOfResult(ctx, applied.Command); !out.Held || mayBeOld {
+		out.Place, err = s.Reads.Place(ctx, Read{Caller: call.Caller, Freshness: fresh, Timeout: time.Until(deadline)},
+			request.Queue, out.Place)
 	}
 	switch {
 	case ctx.Err() != nil && !request.Stay:
@@ -176,11 +172,15 @@ func (s *Store) Proclaim(ctx context.Context, call Call, p kv.Proclaim) (PlaceRe
 	deadline := time.Now().Add(s.Timeout(call.Timeout))
 	applied, err := s.Do(ctx, call, p)
 	out, err := placeResult(&applied, err)
-	if err != nil || !out.Held || call.Key == "" {
+	if err != nil || !out.Held {
 		return out, err
 	}
-	// With an idempotency key, this may be the outcome of an earlier request.
-	current, err := s.Reads.Place(ctx, Read{Caller: call.Caller, Timeout: time.Until(deadline)}, p.Queue, out.Place)
+	fresh, mayBeOld := s.freshnessOfResult(ctx, applied.Command)
+	if !mayBeOld {
+		return out, nil
+	}
+	current, err := s.Reads.Place(ctx, Read{Caller: call.Caller, Freshness: fresh, Timeout: time.Until(deadline)},
+		p.Queue, out.Place)
 	switch {
 	case err != nil:
 		return out, applied.attachTo(unconfirmedError(p.Queue, p.Name))

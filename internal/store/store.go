@@ -46,6 +46,9 @@ type Store struct {
 	// IsPending reports whether the session still has a command in flight (see session.Session.IsPending). Set it
 	// before the first command.
 	IsPending func(paxos.Sequence) bool
+	// Applied returns the highest watermark that a learner has reported to the session. Only the loop calls it. It may
+	// be nil.
+	Applied func() paxos.Slot
 
 	window  *window
 	batcher *batcher
@@ -240,6 +243,22 @@ func (s *Store) commandResult(settled *paxos.Settled, err error, key string) (Co
 		s.UsersSeen.Store(true)
 	}
 	return CommandResult{result, commandOf(settled, key)}, nil
+}
+
+// freshnessOfResult reports whether a result may be that of an earlier request with the same idempotency key, and so be
+// out of date. It also returns the freshness of a read that sees the state after this request.
+//
+// A learner reports an outcome together with a watermark above the slot of this request's own command. If no reported
+// watermark is beyond the result's slot, that is the slot of this command, which was chosen after the request began.
+func (s *Store) freshnessOfResult(ctx context.Context, c serve.Command) (fresh Freshness, mayBeOld bool) {
+	if c.Key == "" {
+		return freshnessAfter(c.Slot), false
+	}
+	var watermark paxos.Slot
+	if s.Applied == nil || s.Inspect(ctx, func() { watermark = s.Applied() }) != nil || watermark <= c.Slot {
+		return Freshness{}, true
+	}
+	return freshnessAfter(watermark - 1), watermark-1 > c.Slot
 }
 
 func commandOf(settled *paxos.Settled, key string) serve.Command {

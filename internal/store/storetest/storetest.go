@@ -48,7 +48,9 @@ func New(t testing.TB) (*store.Store, *store.Reader) {
 			t.Error(err)
 		}
 	})
-	return store.New(n, reads{reader}), reader
+	s := store.New(n, reads{reader})
+	s.Applied = role.machine.Applied
+	return s, reader
 }
 
 // reads implements store.Reads.
