@@ -123,7 +123,7 @@ func (n *storeNode) start() (err error) {
 			n.Learners.Own = n.process.reader.Load
 		}
 		n.Store, n.Logins = store.New(n.Shared, n.Learners), logins.New(n.Shared, n.Learners)
-		n.Store.IsPending = n.Role.Session.IsPending
+		n.Store.IsPending, n.Store.Applied = n.Role.Session.IsPending, n.Role.Session.Applied
 		n.flat = flat.New(flat.Options{Writes: n.Store, Source: n.Learners, Logins: n.Logins,
 			OpenState: n.Learners.OpenState, Warn: n.Log.Warnf})
 		if n.Catalog, err = n.newCatalog(); err != nil {

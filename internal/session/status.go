@@ -34,6 +34,10 @@ type Status struct {
 	Contact  Contact         `json:"contact"`
 }
 
+// Applied returns the highest watermark that a learner has reported. It is above the slot of every command whose
+// outcome the session has passed on.
+func (s *Session) Applied() paxos.Slot { return s.applied }
+
 func (s *Session) Status() Status {
 	return Status{s.adoption.Cluster, s.session, s.open ||
 		s.cfg.Open == nil, s.lastSequence, len(s.pending), len(s.abandoned),

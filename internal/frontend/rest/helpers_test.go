@@ -225,6 +225,7 @@ func startNode(t testing.TB, book *addressBook, id paxos.NodeID, flags ...string
 	case paxos.ClientRole:
 		p.Learners = learners.New(p.Shared, n.hub, n.hub.Dialer, nil)
 		p.Store, p.Logins = store.New(p.Shared, p.Learners), logins.New(p.Shared, p.Learners)
+		p.Store.Applied = role.Session.Applied
 		p.Catalog = catalog.New(catalog.Options{Settings: s, Address: func() string { return address },
 			Store: flat.New(flat.Options{Writes: p.Store, Source: p.Learners, Logins: p.Logins})})
 	}
