@@ -1,6 +1,7 @@
 package store
 
 import (
+	"cmp"
 	"context"
 	"slices"
 
@@ -22,6 +23,19 @@ func (q PlaceQuery) placesIn(view kv.UserView) ([]kv.Place, *kv.Failure) {
 		return view.Place(q.Queue, q.Name, q.Token)
 	}
 	return view.Queue(q.Queue, q.Name)
+}
+
+// PlacesOf returns the same places as kv.View.Queue, given all keys of the queue in the order of their names.
+func PlacesOf(name string, keys []kv.KeyValue) []kv.Place {
+	places := make([]kv.Place, len(keys))
+	for i, k := range keys {
+		places[i] = kv.Place{Name: name, Key: k.Key, Token: k.Create, Lease: k.Lease, Value: k.Value}
+	}
+	slices.SortStableFunc(places, func(a, b kv.Place) int { return cmp.Compare(a.Token, b.Token) })
+	for i := range places {
+		places[i].Ahead = i
+	}
+	return places
 }
 
 // AwaitFunc waits until a key of one of the spans changes at or after a revision. See flat.Store.Await.

@@ -19,11 +19,15 @@ func (s *Server) GetLeases(c *gin.Context) error {
 	if err != nil {
 		return err
 	}
-	list := view.Leases()
-	if list == nil {
-		list = []kv.LeaseID{}
+	return ReplyLeases(c, view.Leases(), fresh)
+}
+
+// ReplyLeases writes the answer to GET /lease.
+func ReplyLeases(c *gin.Context, ids []kv.LeaseID, fresh api.Freshness) error {
+	if ids == nil {
+		ids = []kv.LeaseID{}
 	}
-	return storeio.Reply(c, http.StatusOK, api.Leases{Leases: list, Freshness: fresh})
+	return storeio.Reply(c, http.StatusOK, api.Leases{Leases: ids, Freshness: fresh})
 }
 
 // GetLease answers GET /lease/ID.
@@ -41,6 +45,11 @@ func (s *Server) GetLease(c *gin.Context) error {
 	if err != nil {
 		return err
 	}
+	return ReplyLease(c, lease, fresh)
+}
+
+// ReplyLease writes the answer to GET /lease/ID.
+func ReplyLease(c *gin.Context, lease store.Lease, fresh api.Freshness) error {
 	return storeio.Reply(c, http.StatusOK, struct {
 		api.Lease
 		api.Freshness
@@ -72,17 +81,22 @@ func (s *Server) GetQueue(q kv.Queue) httpio.Handler {
 		if err != nil {
 			return err
 		}
-		out := api.Queue{Name: name, Queue: []api.Place{}, Freshness: fresh}
-		for i, p := range places {
-			place := storeio.PlaceJSON(store.Place{Place: p, Held: p.Ahead == 0})
-			if i == 0 {
-				out.Holder = &place
-			} else {
-				out.Queue = append(out.Queue, place)
-			}
-		}
-		return storeio.Reply(c, http.StatusOK, out)
+		return ReplyQueue(c, name, places, fresh)
 	}
+}
+
+// ReplyQueue writes the answer to GET /lock/NAME or /election/NAME. The first of places is the holder.
+func ReplyQueue(c *gin.Context, name string, places []kv.Place, fresh api.Freshness) error {
+	out := api.Queue{Name: name, Queue: []api.Place{}, Freshness: fresh}
+	for i, p := range places {
+		place := storeio.PlaceJSON(store.Place{Place: p, Held: p.Ahead == 0})
+		if i == 0 {
+			out.Holder = &place
+		} else {
+			out.Queue = append(out.Queue, place)
+		}
+	}
+	return storeio.Reply(c, http.StatusOK, out)
 }
 
 // GetOutcome answers GET /outcome with the outcome of a command. The caller identifies the command by its idempotency

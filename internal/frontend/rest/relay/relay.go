@@ -12,7 +12,6 @@ import (
 
 	"paxos/client/api"
 	"paxos/internal/frontend/rest/reads"
-	"paxos/internal/kv"
 	"paxos/internal/node/httpio"
 	"paxos/internal/store"
 	"paxos/internal/store/learners"
@@ -31,35 +30,6 @@ func (r *Relay) GetChanges(c *gin.Context) error {
 		return err
 	}
 	return r.forwardRead(c)
-}
-
-// GetLeases forwards GET /lease.
-func (r *Relay) GetLeases(c *gin.Context) error { return r.forwardRead(c) }
-
-// GetLease forwards GET /lease/ID.
-func (r *Relay) GetLease(c *gin.Context) error {
-	if _, err := storeio.LeaseID(c); err != nil {
-		return err
-	}
-	return r.forwardRead(c)
-}
-
-// GetQueue forwards GET /lock/NAME and /election/NAME. With ?token=, the request waits until that contender holds the
-// lock or leads.
-func (r *Relay) GetQueue(kv.Queue) httpio.Handler {
-	return func(c *gin.Context) error {
-		if _, err := storeio.QueueName(c); err != nil {
-			return err
-		}
-		token, err := storeio.Token(c, false)
-		if err != nil {
-			return err
-		}
-		if token != 0 {
-			return r.forward(c, r.Learners.AwaitPlace, *c.Request.URL)
-		}
-		return r.forwardRead(c)
-	}
 }
 
 // GetOutcomeOfKey answers GET /outcome/KEY.
