@@ -6,10 +6,16 @@ import (
 	"fmt"
 	"time"
 
+	"paxos/internal/base/sleep"
+	"paxos/internal/base/tuning"
 	"paxos/internal/kv"
 	"paxos/internal/node/serve"
 	"paxos/paxos"
 )
+
+// RenewalsEvery is the time between two slots with renewals while renewals overlap. Each slot costs a sync at every
+// acceptor, so a short wait saves most of them. It is a hundredth of the shortest time to live.
+const RenewalsEvery = 10 * time.Millisecond
 
 // Lease is a lease with its remaining time in ms.
 type Lease struct {
@@ -43,6 +49,14 @@ type LeaseResult struct {
 // or a kv.Revoke.
 func (s *Store) Lease(ctx context.Context, call Call, command any) (LeaseResult, error) {
 	deadline := time.Now().Add(s.Timeout(call.Timeout))
+	if _, isRenewal := command.(kv.KeepAlive); isRenewal {
+		// Overlapping renewals wait for the same instant, and so share a slot. They cannot share a kv.Renew, whose
+		// result has only whole seconds, and no outcome of its own for each caller.
+		defer s.keepAlives.Add(-1)
+		if s.keepAlives.Add(1) > 1 {
+			sleep.For(ctx, tuning.UntilNext(RenewalsEvery))
+		}
+	}
 	applied, err := s.Do(ctx, call, command)
 	if err != nil {
 		return LeaseResult{}, err

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"paxos/internal/kv"
@@ -53,6 +54,8 @@ type Store struct {
 	window  *window
 	batcher *batcher
 	waiters sync.Pool // of *commandWaiter
+	// keepAlives counts the calls of Lease that are renewing a lease.
+	keepAlives atomic.Int64
 }
 
 // New returns a store for a node whose loop runs a client service's session.

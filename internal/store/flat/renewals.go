@@ -45,10 +45,6 @@ func (s *Store) Renew(ctx context.Context, by store.Caller, ids []kv.LeaseID) (k
 	}
 }
 
-// renewalsEvery is the least time between two commands while renewals overlap. Each command costs a sync at every
-// acceptor, so a short wait saves most of them. It is a hundredth of the shortest time to live.
-const renewalsEvery = 10 * time.Millisecond
-
 // renewAll sends a user's renewals until the queue is empty. A renewal that overlaps with no other is sent at once.
 func (s *Store) renewAll(who kv.Identity) {
 	for {
@@ -67,7 +63,7 @@ func (s *Store) renewAll(who kv.Identity) {
 		}
 		// Pause if renewals overlap, to collect more of them, unless this command was already at least half full.
 		if len(ids) < kv.MaxRenewals/2 && (len(list) > 1 || s.renewals.hasQueued(who)) {
-			sleep.For(s.Writes.Life, renewalsEvery-time.Since(begun))
+			sleep.For(s.Writes.Life, store.RenewalsEvery-time.Since(begun))
 		}
 	}
 }
