@@ -9,6 +9,7 @@ import (
 	"testing/synctest"
 
 	"paxos/internal/kv"
+	"paxos/internal/node/serve"
 	"paxos/internal/store"
 	"paxos/internal/store/logins"
 	"paxos/internal/store/query"
@@ -127,6 +128,23 @@ func (h *blockingSource) Query(ctx context.Context, read store.Read, q *query.Qu
 	h.reads.Add(1)
 	<-h.release
 	return a, err
+}
+
+func TestLoneReadThatOutlastsItsCallerReportsNoAnswer(t *testing.T) {
+	s := newMemoryStore(t)
+	ctx, cancel := context.WithCancel(t.Context())
+	s.Source = cancellingSource{cancel}
+	if _, err := s.Ask(ctx, store.Caller{}, Linearizable, &query.Query{}); CodeOf(err) != serve.NoAnswer {
+		t.Errorf("Ask = %v, want %s, as for a shared read", err, serve.NoAnswer)
+	}
+}
+
+// cancellingSource ends the caller's context, and fails.
+type cancellingSource struct{ cancel context.CancelFunc }
+
+func (c cancellingSource) Query(context.Context, store.Read, *query.Query) (query.Answer, error) {
+	c.cancel()
+	return query.Answer{}, &serve.Error{Code: serve.NoLearner}
 }
 
 func TestCallersShareOneReadThatBeginsAfterThem(t *testing.T) {

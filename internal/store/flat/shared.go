@@ -65,7 +65,11 @@ func (s *Store) ask(ctx context.Context, by store.Caller, fresh Freshness, q *qu
 	read := s.shared.join(key, &s.node.Budget, t.Caller())
 	if read == nil { // nobody can join this read, so it needs no goroutine and no ticket of its own
 		defer s.startNext(key)
-		return s.askUnshared(ctx, options, q)
+		a, err := s.askUnshared(ctx, options, q)
+		if err != nil && ctx.Err() != nil {
+			err = s.timeoutError(t)
+		}
+		return a, err
 	}
 	leave := func() { s.shared.leave(key, read) }
 	if err := s.awaitShared(ctx, read); err != nil {
@@ -93,10 +97,7 @@ func (s *Store) awaitShared(ctx context.Context, read *sharedRead) error {
 		case <-read.done:
 			return read.err
 		case <-ctx.Done():
-			if patienceTimer != nil && s.node.Budget.Memory.HasWaiters() {
-				return budget.ErrBusy
-			}
-			return &serve.Error{Code: serve.NoAnswer, Detail: "no learner answered in time"}
+			return s.timeoutError(budget.TicketOf(ctx))
 		case <-patienceTimer:
 			if s.node.Budget.Memory.HasWaiters() || s.node.Budget.Processors.HasWaiters() {
 				return budget.ErrBusy
@@ -104,6 +105,14 @@ func (s *Store) awaitShared(ctx context.Context, read *sharedRead) error {
 			patienceTimer = time.After(time.Second)
 		}
 	}
+}
+
+// timeoutError returns the error for a caller whose context has ended during a read that may be shared.
+func (s *Store) timeoutError(t *budget.Ticket) error {
+	if t != nil && s.node.Budget.Memory.HasWaiters() {
+		return budget.ErrBusy
+	}
+	return &serve.Error{Code: serve.NoAnswer, Detail: "no learner answered in time"}
 }
 
 // askUnshared queries learners for one caller. If the answer lacks room in the memory budget, Ticket.Fit waits for that
