@@ -37,10 +37,10 @@ const (
 	Package = "paxos/test/bench/counter/replicas"
 )
 
-// Load holds the counts and latencies of the callers' increments.
+// Load holds the counts and latencies of the callers' increments or reads.
 type Load struct {
-	Applied, Failed int64
-	P50, P99        time.Duration
+	Succeeded, Failed int64
+	P50, P99          time.Duration
 }
 
 // Cluster implements system.System.
@@ -113,12 +113,29 @@ func (c *Cluster) Count(ctx context.Context) (count int64, err error) {
 	return count, err
 }
 
-// Call lets callers increment the counter for the duration d. They all run at the leader if atLeader is set, and are
-// otherwise spread over the members, beginning with a follower. The latencies are those of the slowest member.
-func (c *Cluster) Call(ctx context.Context, callers int, atLeader bool, d time.Duration) (sum Load, err error) {
+// Callers describes the goroutines of a load.
+type Callers struct {
+	Count int
+	// AtLeader runs all callers at the leader. Otherwise they are spread over the members, beginning with a follower.
+	AtLeader bool
+}
+
+// Increment lets callers increment the counter for the duration d.
+func (c *Cluster) Increment(ctx context.Context, callers Callers, d time.Duration) (Load, error) {
+	return c.call(ctx, callers, fmt.Sprintf("/increments?ms=%d", d.Milliseconds()))
+}
+
+// Read lets callers read the counter linearizably for the duration d. A read fails unless it returns want.
+func (c *Cluster) Read(ctx context.Context, callers Callers, d time.Duration, want int64) (Load, error) {
+	return c.call(ctx, callers, fmt.Sprintf("/reads?ms=%d&want=%d", d.Milliseconds(), want))
+}
+
+// call sends each member the request target with its share of the callers. The latencies are those of the slowest
+// member.
+func (c *Cluster) call(ctx context.Context, callers Callers, target string) (sum Load, err error) {
 	var shares [members.Size]int
-	for i := range callers {
-		if atLeader {
+	for i := range callers.Count {
+		if callers.AtLeader {
 			shares[c.Leader]++
 		} else {
 			shares[(c.Leader+1+i)%members.Size]++
@@ -129,12 +146,12 @@ func (c *Cluster) Call(ctx context.Context, callers int, atLeader bool, d time.D
 	var wg sync.WaitGroup
 	for i, share := range shares {
 		wg.Go(func() {
-			errs[i] = c.getJSON(ctx, i, fmt.Sprintf("/call?callers=%d&ms=%d", share, d.Milliseconds()), &loads[i])
+			errs[i] = c.getJSON(ctx, i, fmt.Sprintf("%s&callers=%d", target, share), &loads[i])
 		})
 	}
 	wg.Wait()
 	for _, l := range loads {
-		sum = Load{sum.Applied + l.Applied, sum.Failed + l.Failed, max(sum.P50, l.P50), max(sum.P99, l.P99)}
+		sum = Load{sum.Succeeded + l.Succeeded, sum.Failed + l.Failed, max(sum.P50, l.P50), max(sum.P99, l.P99)}
 	}
 	return sum, errors.Join(errs[:]...)
 }

@@ -28,6 +28,7 @@ var specialOps = map[load.Op]func(b *bench, ctx context.Context, sys system.Syst
 	watchedReplace: (*bench).measureLarge,
 	idle:           (*bench).measureIdle,
 	countOp:        (*bench).measureCounter,
+	readCountOp:    (*bench).measureCounterReads,
 	largeStoreOp:   (*bench).measureLarge,
 	steady:         (*bench).measureSteady,
 	maintenance:    (*bench).measureSteady,

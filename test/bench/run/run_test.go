@@ -91,7 +91,7 @@ func TestEveryRowCanBeMeasured(t *testing.T) {
 			kind, _, _ := strings.Cut(c.System, "/")
 			kind = strings.TrimSuffix(kind, etcd.Secure)
 			if kind != "paxos" && kind != "consul" && !slices.Contains(peers.Names(), kind) &&
-				c.Op != string(countOp) {
+				c.Op != string(countOp) && c.Op != string(readCountOp) {
 				t.Errorf("row %q: there is no system %q", r.Name, c.System)
 			}
 			if c.Users < 1 || c.Size < 1 {

@@ -5,7 +5,9 @@ package main
 import (
 	"context"
 	"encoding/json"
+	"errors"
 	"flag"
+	"fmt"
 	"log"
 	"net/http"
 	_ "net/http/pprof"
@@ -54,10 +56,21 @@ func main() {
 	}
 	handle("/leads", func(ctx context.Context, _ *http.Request) (any, error) { return m.isLeader(ctx), nil })
 	handle("/count", func(ctx context.Context, _ *http.Request) (any, error) { return m.count(ctx) })
-	handle("/call", func(ctx context.Context, r *http.Request) (any, error) {
-		callers, _ := strconv.Atoi(r.FormValue("callers"))
-		ms, err := strconv.Atoi(r.FormValue("ms"))
-		return runCallers(ctx, m, callers, time.Duration(ms)*time.Millisecond), err
+	handle("/increments", func(ctx context.Context, r *http.Request) (any, error) {
+		return runCallers(ctx, r, m.increment)
+	})
+	handle("/reads", func(ctx context.Context, r *http.Request) (any, error) {
+		want, err := strconv.Atoi(r.FormValue("want"))
+		if err != nil {
+			return nil, err
+		}
+		return runCallers(ctx, r, func(ctx context.Context) error {
+			n, err := m.count(ctx)
+			if err == nil && n != want {
+				err = fmt.Errorf("the count is %d, not %d", n, want)
+			}
+			return err
+		})
 	})
 	log.Fatal(http.ListenAndServe(*listen, nil))
 }
@@ -74,23 +87,29 @@ func handle(path string, answer func(context.Context, *http.Request) (any, error
 	})
 }
 
-// runCallers runs concurrent callers for the duration d. Each sends an increment as soon as its last one has returned.
-func runCallers(ctx context.Context, m member, callers int, d time.Duration) (l counter.Load) {
+// runCallers runs as many concurrent callers as r names, for the time that r names. Each caller repeats call as soon as
+// it has returned.
+func runCallers(ctx context.Context, r *http.Request, call func(context.Context) error) (l counter.Load, _ error) {
+	callers, callersErr := strconv.Atoi(r.FormValue("callers"))
+	ms, err := strconv.Atoi(r.FormValue("ms"))
+	if err = errors.Join(callersErr, err); err != nil {
+		return l, err
+	}
 	var latencies quantile.Histogram
 	var mu sync.Mutex
 	var wg sync.WaitGroup
-	end := time.Now().Add(d)
+	end := time.Now().Add(time.Duration(ms) * time.Millisecond)
 	for range callers {
 		wg.Go(func() {
 			callerCtx, cancel := context.WithCancel(ctx) // so that callers do not contend for one Done channel
 			defer cancel()
 			for begun := time.Now(); begun.Before(end); {
-				err, now := m.increment(callerCtx), time.Now()
+				err, now := call(callerCtx), time.Now()
 				mu.Lock()
 				if err != nil {
 					l.Failed++
 				} else {
-					l.Applied++
+					l.Succeeded++
 					latencies.Add(now.Sub(begun))
 				}
 				mu.Unlock()
@@ -100,5 +119,5 @@ func runCallers(ctx context.Context, m member, callers int, d time.Duration) (l 
 	}
 	wg.Wait()
 	l.P50, l.P99 = latencies.Quantile(0.5), latencies.Quantile(0.99)
-	return l
+	return l, nil
 }

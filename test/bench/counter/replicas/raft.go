@@ -54,8 +54,10 @@ func newRaft(p memberConfig, fsm raft.FSM) (*raft.Raft, error) {
 
 func (m *raftMember) increment(context.Context) error { return m.raft.Apply(page, 0).Error() }
 
+// count reads as Consul's consistent reads do: a quorum confirms the leader, and nothing is written. A new leader would
+// first need a Barrier, but a change of the leader fails the measurement anyway.
 func (m *raftMember) count(context.Context) (int, error) {
-	err := m.raft.Barrier(0).Error()
+	err := m.raft.VerifyLeader().Error()
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	return m.counts[string(page)], err
