@@ -42,6 +42,7 @@ type Gatherer[T any] struct {
 	scheduled  bool        // the loop will call gather in its next turn
 	holdTimer  *time.Timer // runs while pending is held back
 	unanswered int         // requests that the loop has taken
+	waking     int         // callers that have an answer, but have not run yet; see CountWaking
 }
 
 // NewGatherer returns a gatherer. See its fields for questions and refuse.
@@ -64,8 +65,9 @@ func (g *Gatherer[T]) Queued() int {
 //
 // Requests wait while 8 or more are in flight, for 50 µs per request in flight and 5 ms at most. So the delay depends
 // on the load, not on the network. They are released sooner when their number reaches 64, or the number in flight.
+// They also wait while callers are waking.
 func (g *Gatherer[T]) shouldHold(requests int) bool {
-	if g.HoldsAll && g.unanswered >= MaxHeld {
+	if g.waking > 0 || g.HoldsAll && g.unanswered >= MaxHeld {
 		return true
 	}
 	return g.unanswered >= HoldThreshold && requests < min(g.unanswered, MaxHeld)
@@ -95,7 +97,25 @@ func (g *Gatherer[T]) stopHolding() {
 func (g *Gatherer[T]) CountUnanswered(requests int) {
 	g.mu.Lock()
 	defer g.mu.Unlock()
-	if g.unanswered += requests; len(g.pending) > 0 && !g.shouldHold(g.queued) {
+	g.unanswered += requests
+	g.releaseIfDue()
+}
+
+// CountWaking adds callers, which may be negative, to the number of goroutines that have an answer but have not run
+// yet. Such callers often send their next request at once. Requests are held until the last caller has run, or the
+// callers of one batch would return in several small batches. This wait is for the processor, never for the network.
+//
+// Add the callers before you answer them. Each caller subtracts itself when it stops waiting, even without an answer.
+func (g *Gatherer[T]) CountWaking(callers int) {
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	g.waking += callers
+	g.releaseIfDue()
+}
+
+// releaseIfDue releases the held requests if they no longer need to wait. The caller must hold g.mu.
+func (g *Gatherer[T]) releaseIfDue() {
+	if len(g.pending) > 0 && !g.shouldHold(g.queued) {
 		g.schedule() // if this fails, stopHolding tries again
 	}
 }
@@ -107,7 +127,7 @@ func (g *Gatherer[T]) Add(ctx context.Context, timeout time.Duration, requests i
 	g.mu.Lock()
 	hold := !g.scheduled && len(list) == 1 && g.shouldHold(g.queued+requests)
 	if hold && len(g.pending) == 0 {
-		g.holdTimer.Reset(calls.BatchDelay(g.unanswered))
+		g.holdTimer.Reset(calls.BatchDelay(g.unanswered + max(g.waking, 0)))
 	}
 	if hold || g.schedule() {
 		g.pending, g.queued = append(g.pending, list...), g.queued+requests
