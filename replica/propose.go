@@ -90,7 +90,9 @@ func (r *Replica) submit(ctx context.Context, p *proposal) (result []byte, err e
 		var a answer
 		select {
 		case a = <-p.answered:
+			client.proposals.CountWaking(-1)
 		case <-ctx.Done():
+			client.proposals.CountWaking(-1)
 			return nil, unknownError(contextError(ctx))
 		}
 		switch {
@@ -184,6 +186,7 @@ func (s *service) appendBundles(to []node.Question, list []*proposal) []node.Que
 		submit := paxos.Submit{Key: first.key, Body: s.bodyOf(first, commands), Ticks: first.ticks,
 			UntilChosen: first.isInternal}
 		to = append(to, node.Question{Envelope: s.Envelope(submit), Callback: func(e paxos.Envelope, err error) {
+			s.proposals.CountWaking(len(bundled))
 			s.proposals.CountUnanswered(-len(bundled))
 			answerAll(bundled, e, err)
 		}})
