@@ -20,7 +20,7 @@ import (
 // and the reads after that. Calls of f may overlap, so f must only read. It must not call the replica. After an error f
 // was not called. Read waits until ctx ends, but no longer than a minute unless the state machine is busy.
 func (r *Replica) Read(ctx context.Context, f func()) error {
-	return r.withLearner(ctx, "read", func(ctx context.Context, n *service) error { return n.readLatest(ctx, f) })
+	return r.read(ctx, func(ctx context.Context, n *service) error { return n.readLatest(ctx, f) })
 }
 
 func (s *service) readLatest(ctx context.Context, f func()) error {
@@ -28,7 +28,7 @@ func (s *service) readLatest(ctx context.Context, f func()) error {
 		return errNotMember
 	}
 	// An attempt ends before the deadline, so that the error can name its cause.
-	if err := s.AwaitRead(ctx, min(s.Settings.RequestTimeout, time.Until(deadlineOf(ctx))/2)); err != nil {
+	if err := s.awaitSharedRead(ctx, min(s.Settings.RequestTimeout, time.Until(deadlineOf(ctx))/2)); err != nil {
 		return err
 	}
 	return s.machine.ReadCaughtUp(ctx, f)
@@ -39,7 +39,7 @@ func (s *service) readLatest(ctx context.Context, f func()) error {
 // has commands must first catch up once, so that an empty state is not mistaken for the real one. The replica must be a
 // member.
 func (r *Replica) ReadStale(ctx context.Context, f func()) error {
-	return r.withLearner(ctx, "read", func(ctx context.Context, n *service) error {
+	return r.read(ctx, func(ctx context.Context, n *service) error {
 		if err := cmp.Or(r.Err(), n.checkState(ctx)); err != nil {
 			return err
 		}
@@ -130,15 +130,44 @@ func (w backupWriter) Write(b []byte) (int, error) {
 // time limit of Read.
 func (r *Replica) withLearner(ctx context.Context, name string, attempt func(context.Context, *service) error) error {
 	if !r.beginCall() {
-		return fmt.Errorf("replica: %s: %w", name, ErrClosed)
+		return callError(name, ErrClosed)
 	}
 	defer r.endCall()
-	ctx, cancel := sleep.Limit(ctx, serve.MaxTimeout, r.machineGuard.IsBusy)
+	return callError(name, r.repeat(ctx, serve.MaxTimeout, nil, attempt))
+}
+
+// read is withLearner for Read and ReadStale. It starts the timer of the time limit only after a failed attempt,
+// because that timer costs more than the rest of a read. One attempt needs no timer: the learner refuses a read at its
+// timeout, and all other waits are for a busy state machine, which suspends the limit.
+func (r *Replica) read(ctx context.Context, attempt func(context.Context, *service) error) (err error) {
+	if !r.beginCall() {
+		return callError("read", ErrClosed)
+	}
+	defer r.endCall()
+	begun := time.Now()
+	if n := r.learner.Load(); n != nil {
+		if err = attempt(ctx, n); err == nil {
+			return nil
+		}
+	}
+	return callError("read", r.repeat(ctx, serve.MaxTimeout-time.Since(begun), err, attempt))
+}
+
+// repeat calls attempt until that succeeds, for at most limit unless the state machine is busy. last is why the
+// previous attempt failed, or nil if there was none.
+func (r *Replica) repeat(ctx context.Context, limit time.Duration, last error,
+	attempt func(context.Context, *service) error) error {
+	ctx, cancel := sleep.Limit(ctx, limit, r.machineGuard.IsBusy)
 	defer cancel()
-	for last := error(nil); ; { // last is why the previous attempt failed
+	for {
+		if last != nil {
+			if err := cmp.Or(r.Err(), r.pause(ctx)); err != nil {
+				return fmt.Errorf("%v: %w", last, err)
+			}
+		}
 		n, err := r.await(ctx, &r.learner)
 		if err != nil {
-			return fmt.Errorf("replica: %s: %w", name, errors.Join(last, err))
+			return errors.Join(last, err)
 		}
 		if err = attempt(ctx, n); err == nil {
 			return nil
@@ -146,8 +175,13 @@ func (r *Replica) withLearner(ctx context.Context, name string, attempt func(con
 		if last == nil || ctx.Err() == nil {
 			last = err
 		}
-		if err := cmp.Or(r.Err(), r.pause(ctx)); err != nil {
-			return fmt.Errorf("replica: %s: %v: %w", name, last, err)
-		}
 	}
+}
+
+// callError adds the name of a public call to its error, which may be nil.
+func callError(name string, err error) error {
+	if err == nil {
+		return nil
+	}
+	return fmt.Errorf("replica: %s: %w", name, err)
 }

@@ -25,8 +25,10 @@ type service struct {
 	replica   *Replica
 	server    *routes.Server
 	role      routes.Role
-	machine   *custom.Machine            // of the learner
-	proposals *serve.Gatherer[*proposal] // of the client service
+	machine   *custom.Machine               // of the learner
+	proposals *serve.Gatherer[*proposal]    // of the client service
+	reads     *serve.Gatherer[*pendingRead] // of the learner
+	readPool  sync.Pool                     // of *pendingRead
 	gossip    *gossip.Gossip
 
 	isResumed bool        // the DiskMachine had applied commands when the learner started
@@ -66,6 +68,7 @@ func (a application) Start(n assembly.Node) (assembly.Service, error) {
 func (s *service) Run(ctx context.Context, server *routes.Server) {
 	r := s.replica
 	s.server, s.proposals = server, serve.NewGatherer(s.Node, s.appendBundles, serve.RefuseSubmit)
+	s.reads = serve.NewGatherer(s.Node, s.appendReads, refuseReads)
 	byRole := map[paxos.RoleName]*atomic.Pointer[service]{
 		paxos.ClientRole: &r.client, paxos.LearnerRole: &r.learner, paxos.AcceptorRole: &r.acceptor}
 	if current := byRole[s.Settings.Role]; current != nil {
