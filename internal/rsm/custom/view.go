@@ -1,7 +1,6 @@
 package custom
 
 import (
-	"bytes"
 	"errors"
 	"fmt"
 	"io"
@@ -64,17 +63,42 @@ func (g *Guard) reportSnapshot(method string, slot paxos.Slot, err error) error 
 }
 
 func copyToMemory(write func(io.Writer) error) io.WriterTo {
-	var b bytes.Buffer
-	if err := write(&b); err != nil {
+	data := new(encodedData)
+	if err := write(data); err != nil {
 		return failedData{err}
 	}
-	return encodedData(b.Bytes())
+	return data
 }
 
-// encodedData is a user's snapshot in memory.
-type encodedData []byte
+// encodedData is a user's snapshot in memory. It grows by adding chunks. A single buffer would be copied whenever it
+// grows, and would allocate up to four times the snapshot's size while Apply waits.
+type encodedData struct {
+	chunks [][]byte // all but the last are full
+	size   int
+}
 
-func (d encodedData) WriteTo(w io.Writer) (int64, error) { return bytes.NewReader(d).WriteTo(w) }
+// Each chunk is as large as all chunks before it, within these bounds.
+const minChunkBytes, maxChunkBytes = 4 << 10, 1 << 20
+
+func (d *encodedData) Write(b []byte) (int, error) {
+	for rest := b; len(rest) > 0; {
+		if n := len(d.chunks); n == 0 || len(d.chunks[n-1]) == cap(d.chunks[n-1]) {
+			d.chunks = append(d.chunks, make([]byte, 0, min(max(d.size, minChunkBytes), maxChunkBytes)))
+		}
+		last := &d.chunks[len(d.chunks)-1]
+		n := min(len(rest), cap(*last)-len(*last))
+		*last, rest, d.size = append(*last, rest[:n]...), rest[n:], d.size+n
+	}
+	return len(b), nil
+}
+
+func (d *encodedData) WriteTo(w io.Writer) (int64, error) {
+	out := stickyWriter{w: w}
+	for _, chunk := range d.chunks {
+		_, _ = out.Write(chunk) // out keeps the first error
+	}
+	return out.written, out.err
+}
 
 // failedData stands for a snapshot that the user's machine could not take.
 type failedData struct{ err error }
