@@ -182,6 +182,9 @@ func (o *options) prepare(stderr io.Writer) (err error) {
 	if o.bin == "" {
 		o.bin = filepath.Join(o.root, "bin", "bench")
 	}
+	if o.bin, err = filepath.Abs(o.bin); err != nil { // programs are built from other directories
+		return err
+	}
 	if o.node != "" {
 		if o.node, err = filepath.Abs(o.node); err != nil {
 			return err
