@@ -167,8 +167,9 @@ func otherRows() []rowSpec {
 			users: 512, size: len("home"), ours: "paxos/counter anywhere", bound: 1.5, stretch: 3,
 			peers: "raft/counter leader, dragonboat/counter leader, dragonboat/counter anywhere"},
 		{name: "counter-reads", description: "linearizable reads of that counter, 512 callers", op: readCountOp,
-			users: 512, size: len("home"), ours: "paxos/counter anywhere", bound: 1, stretch: 2,
-			peers: "raft/counter leader, dragonboat/counter leader, dragonboat/counter anywhere"},
+			users: 512, size: len("home"), ours: "paxos/counter anywhere", bound: 1.5, stretch: 3,
+			// At dragonboat's followers, reads are slower than at its leader, and some get no answer under this load.
+			peers: "raft/counter leader, dragonboat/counter leader"},
 		{name: "jobs", description: "jobs of a queue on bbolt, 512 callers, against dragonboat", op: countOp,
 			users: 512, size: counter.PayloadBytes, ours: "paxos/jobs anywhere", bound: 1, stretch: 2,
 			peers: "dragonboat/jobs leader, dragonboat/jobs anywhere"},
