@@ -200,7 +200,9 @@ func (g *Gossip) announce() paxos.Lineage {
 
 // maintain periodically reloads the keys, refreshes the states and drops old entries.
 func (g *Gossip) maintain() {
-	tick := time.NewTicker(refreshInterval)
+	// The timer fires at full seconds, when an idle node is awake for its other timers.
+	untilDue := func() time.Duration { return time.Until(time.Now().Truncate(refreshInterval).Add(refreshInterval)) }
+	tick := time.NewTimer(untilDue())
 	defer tick.Stop()
 	for {
 		select {
@@ -208,6 +210,7 @@ func (g *Gossip) maintain() {
 			return
 		case <-g.delegate.refresh:
 		case <-tick.C:
+			tick.Reset(untilDue())
 			if g.keys != nil {
 				g.keys.reload()
 			}

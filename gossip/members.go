@@ -58,22 +58,21 @@ func appendUnique(list []string, text string) []string {
 // does not define the set of acceptors: the configuration does.
 func (g *Gossip) Of(role paxos.RoleName) []paxos.NodeID {
 	var ids []paxos.NodeID
-	g.table.forEachNode(func(p *process) {
+	for _, p := range g.table.sorted() {
 		if p.meta.Role == role && p.state.live() {
 			ids = append(ids, p.meta.ID)
 		}
-	})
-	slices.Sort(ids)
+	}
 	return slices.Compact(ids)
 }
 
 // RoleOf returns the role of a node for which Addresses has a result, or "".
 func (g *Gossip) RoleOf(id paxos.NodeID) (role paxos.RoleName) {
-	g.table.forEachNode(func(p *process) {
+	for _, p := range g.table.sorted() {
 		if p.meta.ID == id && (p.state.live() || p.state == Dead && role == "") {
 			role = p.meta.Role
 		}
-	})
+	}
 	return role
 }
 

@@ -12,11 +12,11 @@ import (
 // time. A member's state may be seconds old, but this result is current.
 func (g *Gossip) Ping(role paxos.RoleName) bool {
 	var others []process
-	g.table.forEachNode(func(p *process) {
+	for _, p := range g.table.sorted() {
 		if p.meta.Role == role && p.state.live() && p.address != g.address {
-			others = append(others, *p)
+			others = append(others, p)
 		}
-	})
+	}
 	if len(others) == 0 {
 		return false
 	}

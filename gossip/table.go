@@ -62,7 +62,7 @@ type process struct {
 	unreadable bool // its metadata could not be decoded, so meta is empty
 	state      State
 	goneAt     time.Time // when it became dead or left
-	machine    string    // the machine's name; set only in the copies that forEachNode makes
+	machine    string    // the machine's name; set only in the copies that sorted makes
 }
 
 // processTable holds all known processes. memberlist's callbacks use it while they hold
@@ -73,6 +73,7 @@ type processTable struct {
 	mu        sync.Mutex
 	processes map[string]*process
 	changed   chan struct{} // closed and replaced at every visible change
+	nodes     []process     // caches the result of sorted until the next visible change
 }
 
 func newProcessTable(self string, address string, own metadata) *processTable {
@@ -90,7 +91,7 @@ func (t *processTable) notify() {
 
 func (t *processTable) notifyLocked() {
 	close(t.changed)
-	t.changed = make(chan struct{})
+	t.changed, t.nodes = make(chan struct{}), nil
 }
 
 // markAlive records a process that joined or changed its metadata.
@@ -235,31 +236,27 @@ func (t *processTable) isAlone() bool {
 	return true
 }
 
-// forEachNode calls f with a copy of each process with readable metadata, once for each of its nodes. It omits
-// strangers. The copy is valid only during the call, and f must not use the table.
-func (t *processTable) forEachNode(f func(*process)) {
+// sorted returns a copy of each process with readable metadata, once for each of its nodes, sorted by role and id.
+// Within one id, live processes come first, then newer ones. It omits strangers. Do not modify the slice.
+func (t *processTable) sorted() []process {
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	var row process
+	if t.nodes != nil {
+		return t.nodes
+	}
+	var all []process
 	for _, p := range t.processes {
 		if p.unreadable || t.isStranger(p) {
 			continue
 		}
 		for _, n := range p.meta.nodes() {
-			row = *p
+			row := *p
 			if row.meta = n; p.meta.isMachine() {
 				row.machine = string(p.meta.ID)
 			}
-			f(&row)
+			all = append(all, row)
 		}
 	}
-}
-
-// sorted returns the processes that forEachNode visits, sorted by role and id. Within one id, live processes come
-// first, then newer ones.
-func (t *processTable) sorted() []process {
-	var all []process
-	t.forEachNode(func(p *process) { all = append(all, *p) })
 	slices.SortFunc(all, func(p, q process) int {
 		return cmp.Or(
 			cmp.Compare(p.meta.Role, q.meta.Role),
@@ -268,6 +265,7 @@ func (t *processTable) sorted() []process {
 			cmp.Compare(q.meta.Started, p.meta.Started),
 			cmp.Compare(p.name, q.name))
 	})
+	t.nodes = all
 	return all
 }
 
