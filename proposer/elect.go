@@ -8,9 +8,19 @@ import (
 
 // These handlers watch for a missing leader, and begin a campaign when the type election (election.go) decides so.
 
+// tickSurveys surveys the acceptors when that is due.
+func (p *Proposer) tickSurveys() {
+	if p.phase == Leading || !p.election.isSurveyDue(p.tick) {
+		return
+	}
+	if !p.cfg.AsksLess || !p.mayCampaign() || !p.election.maySkipSurvey(p.adoption.Configuration, p.tick) {
+		p.survey()
+	}
+}
+
 // survey asks the acceptors when they last received a message from a leader.
 func (p *Proposer) survey() {
-	m := p.election.nextSurvey()
+	m := p.election.nextSurvey(p.tick)
 	if p.adoption.Done() {
 		p.sendAcceptors(m)
 		return

@@ -19,6 +19,7 @@ type election struct {
 	random            paxos.Dice
 
 	surveyNumber      paxos.Number // numbers the latest survey
+	surveyedAt        int          // the tick of the latest survey
 	surveys           map[paxos.StoreOf]surveyReply
 	maxNumber         paxos.Number // the highest ballot number seen
 	acceptorRestarted bool         // an acceptor has started since the last stable leader, perhaps on an old disk
@@ -33,7 +34,8 @@ type election struct {
 
 type surveyReply struct {
 	paxos.Surveyed
-	tick int // when it arrived
+	tick     int  // when it arrived
+	isRepeat bool // the disk's previous reply had the same leader and the same chosen watermark
 }
 
 // newElection returns the state of a proposer that has just started, and has no campaign due.
@@ -47,8 +49,18 @@ func (e *election) isSurveyDue(now int) bool {
 	return (now-e.followingSince)%e.interval == 1%e.interval
 }
 
-func (e *election) nextSurvey() paxos.Survey {
-	e.surveyNumber++
+// maySkipSurvey reports whether the survey that is due can be left out: the previous one was sent, and every disk of c
+// has answered it with no news. Each disk heard the leader so recently that it could not report an election timeout
+// now, so no election begins later. The replies stay recent until those to the next survey arrive.
+func (e *election) maySkipSurvey(c *paxos.Configuration, now int) bool {
+	return now-e.surveyedAt <= e.interval && c.Count(func(disk paxos.StoreOf) bool {
+		s := e.surveys[disk]
+		return s.isRepeat && s.Question == e.surveyNumber && int(s.Silent) <= e.timeout-2*e.interval
+	}) == len(c.Disks)
+}
+
+func (e *election) nextSurvey(now int) paxos.Survey {
+	e.surveyNumber, e.surveyedAt = e.surveyNumber+1, now
 	return paxos.Survey{Question: e.surveyNumber}
 }
 
@@ -62,7 +74,8 @@ func (e *election) isCurrent(m *paxos.Surveyed) bool {
 func (e *election) recordSurvey(disk paxos.StoreOf, m *paxos.Surveyed, now int) {
 	e.noteBallot(m.Promise)
 	e.acceptorRestarted = e.acceptorRestarted || m.Led.IsZero() && m.History != nil
-	e.surveys[disk] = surveyReply{*m, now}
+	before, ok := e.surveys[disk]
+	e.surveys[disk] = surveyReply{*m, now, ok && before.Led == m.Led && before.Chosen == m.Chosen}
 }
 
 func (e *election) noteBallot(b paxos.Ballot) { e.maxNumber = max(e.maxNumber, b.Number) }
