@@ -49,6 +49,9 @@ func (p *Proposer) Status() Status {
 	return s
 }
 
+// Ballot returns the ballot and the phase that Status reports. It is cheap enough for every turn of a loop.
+func (p *Proposer) Ballot() (paxos.Ballot, Phase) { return p.ballot, p.phase }
+
 // Tolerated returns how many more acceptors may fail. An acceptor with a full disk counts as failed. The result is
 // negative only if too few answer.
 func (s *Status) Tolerated() int {

@@ -6,10 +6,8 @@ import (
 	"fmt"
 	"slices"
 	"syscall"
-	"time"
 
 	"paxos/gossip"
-	"paxos/internal/base/tuning"
 	"paxos/internal/node/config"
 	"paxos/paxos"
 	"paxos/proposer"
@@ -38,10 +36,7 @@ func stopGossip(g *gossip.Gossip) {
 	_ = g.Stop(context.Background()) // the other nodes notice the exit even if this fails
 }
 
-// leaderEvery is how often a proposer updates its claim to lead in gossip.
-const leaderEvery = 100 * time.Millisecond
-
-// watchGossip tells the role which nodes gossip has found, and publishes a proposer's claim to lead.
+// watchGossip tells the role which nodes gossip has found.
 func (r *instance) watchGossip(ctx context.Context) {
 	var last string
 	for ctx.Err() == nil {
@@ -54,37 +49,30 @@ func (r *instance) watchGossip(ctx context.Context) {
 			last = now
 			_ = r.loop.Submit(ctx, paxos.Envelope{To: r.settings.ID, Message: d})
 		}
-		for same := true; same; {
-			var poll <-chan time.Time
-			if r.publishLeader(ctx); r.role.Proposer != nil {
-				poll = time.After(tuning.UntilNext(leaderEvery))
-			}
-			select {
-			case <-changed:
-				same = false
-			case <-poll:
-			case <-ctx.Done():
-				return
-			}
+		select {
+		case <-changed:
+		case <-ctx.Done():
 		}
 	}
 }
 
-// publishLeader announces by gossip whether this proposer leads. It does nothing for other roles.
+// publishLeader announces by gossip whether this proposer leads, whenever that changes, until ctx ends. A leader keeps
+// its claim while it runs phase 1 among new members.
 func (r *instance) publishLeader(ctx context.Context) {
-	p := r.role.Proposer
-	if p == nil {
-		return
+	for claim := (gossip.Hint{}); ; {
+		var next gossip.Hint
+		changed := func() bool {
+			ballot, phase := r.role.Proposer.Ballot()
+			if next = (gossip.Hint{}); phase == proposer.Leading {
+				next = gossip.Hint{Leader: r.settings.ID, Ballot: ballot}
+			}
+			return next != claim && phase != proposer.Preparing
+		}
+		if r.gossip.SetLeader(claim); r.loop.Await(ctx, changed) != nil {
+			return
+		}
+		claim = next
 	}
-	var st proposer.Status
-	if r.loop.Inspect(ctx, func() { st = p.Status() }) != nil {
-		return
-	}
-	hint := gossip.Hint{}
-	if st.Leading {
-		hint = gossip.Hint{Leader: r.settings.ID, Ballot: st.Ballot}
-	}
-	r.gossip.SetLeader(hint)
 }
 
 // dialAllIfDuplicate opens streams from this process to all other nodes, if two acceptors run under its id. The other

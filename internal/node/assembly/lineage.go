@@ -162,10 +162,13 @@ func (r *instance) whyMisplaced() string {
 		"--machines and --join", r.settings.ID, id, around.Cluster)
 }
 
-// trackCluster starts the goroutines that publish the node's cluster, and that write to its directory what it must
-// remember about the other nodes.
+// trackCluster starts the goroutines that publish the node's cluster and its claim to lead, and that write to its
+// directory what it must remember about the other nodes.
 func (r *instance) trackCluster(ctx context.Context, group *errgroup.Group) {
 	group.Go(func() error { r.publishCluster(ctx); return nil })
+	if r.role.Proposer != nil {
+		group.Go(func() error { r.publishLeader(ctx); return nil })
+	}
 	if r.settings.HasDisk() {
 		group.Go(func() error { r.rememberPeers(ctx); return nil })
 	}
