@@ -14,6 +14,7 @@ import (
 	"slices"
 	"time"
 
+	"paxos/acceptor"
 	"paxos/gossip"
 	"paxos/internal/base/sleep"
 	"paxos/internal/base/tuning"
@@ -182,4 +183,52 @@ func (o Options) readHints(ctx context.Context, s *config.Settings) (cluster pax
 		return cluster, nil, true
 	}
 	return cluster, f.addresses(), false
+}
+
+// An acceptor polls the learners and proposers, to learn whether they count its votes (see routes.Role.AwaitPoll).
+const (
+	// slowPollInterval is the usual time between two polls.
+	slowPollInterval = 5 * time.Second
+	// settleTime is how long the other nodes may need to notice an activity that the acceptor has noticed.
+	settleTime = time.Second
+	// idlePollInterval is the longest time between two polls.
+	idlePollInterval = 6 * slowPollInterval
+)
+
+// activity changes with the events that can change a poll's result or a disk's paxos.Life: a write, and a process that
+// starts, stops or connects. The zero value means that the acceptor could miss such an event.
+type activity struct {
+	chosen           paxos.Slot
+	records, streams uint64
+	gossip           <-chan struct{} // gossip replaces this channel at each change
+}
+
+// observeActivity returns the acceptor's activity. An acceptor that hears no leader does not learn of writes, and a
+// second process with its id may open a copy of its disk at any time.
+func (r *instance) observeActivity(ctx context.Context) activity {
+	var own acceptor.Status
+	if r.loop.Inspect(ctx, func() { own = r.role.Acceptor.Status() }) != nil ||
+		int(own.Silent) >= r.settings.Ticks(r.settings.Election) || len(r.gossip.Addresses(r.settings.ID)) > 1 {
+		return activity{}
+	}
+	return activity{own.Chosen, r.loop.Counts().Records.Load(), r.hub.Opened.Load(), r.gossip.Changed()}
+}
+
+// pollSchedule times an acceptor's slow polls. A poll opens a connection to every learner and proposer, so an idle
+// acceptor leaves out the polls that would only repeat the last one.
+type pollSchedule struct {
+	observe func(context.Context) activity
+	settled activity // observed settleTime before the last poll
+}
+
+// wait returns when the next poll is due, or ctx ends. isConclusive says whether the last poll left no question open.
+func (p *pollSchedule) wait(ctx context.Context, isConclusive bool) {
+	covered := p.settled
+	for waited := slowPollInterval; sleep.For(ctx, slowPollInterval-settleTime); waited += slowPollInterval {
+		p.settled = p.observe(ctx)
+		sleep.For(ctx, settleTime)
+		if !isConclusive || covered == (activity{}) || p.observe(ctx) != covered || waited >= idlePollInterval {
+			return
+		}
+	}
 }

@@ -113,8 +113,10 @@ func (r *instance) makeAcceptor(ctx context.Context) (none routes.Role, _ error)
 	if why := a.WhyNotVoting(); why != "" {
 		r.Log.Warnf("this acceptor does not vote: %s", why)
 	}
+	polls := &pollSchedule{observe: r.observeActivity}
 	return routes.Role{Acceptor: a, Rules: r.Application.Rules(), Starts: disk.Starts, Disk: r.diskStatus,
-		Leave: r.leave, Join: r.joinRecovered, BeginBlank: r.beginBlank}, r.checkStillAlone(a.Known().Configuration)
+		Leave: r.leave, Join: r.joinRecovered, BeginBlank: r.beginBlank,
+		AwaitPoll: polls.wait}, r.checkStillAlone(a.Known().Configuration)
 }
 
 // clusterVersion returns the cluster version. It may be called once the hub exists, which is before the loop runs.

@@ -32,6 +32,8 @@ type Role struct {
 
 	// BeginBlank makes an acceptor put its files aside, and start again with a blank disk.
 	BeginBlank func(why string)
+	// AwaitPoll waits until an acceptor should ask again whether its votes count, after the given kind of answer.
+	AwaitPoll func(ctx context.Context, isConclusive bool)
 
 	// These are set only for a learner. Restart restarts the learner in a recovered cluster; call it after
 	// LearnerDisk.Stage has saved that cluster's state. RaiseVersion raises the cluster's version without waiting for

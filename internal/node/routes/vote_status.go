@@ -16,9 +16,8 @@ import (
 // belong to another cluster. So it asks the learners and proposers, and is not ready while any of them refuses it.
 const (
 	askTimeout = time.Second // for the nodes of one role to answer
-	// The acceptor polls fast while it is unconfirmed or refused, and otherwise slowly.
+	// The acceptor polls fast while it is unconfirmed or refused, and otherwise as Role.AwaitPoll says.
 	fastPollInterval = 250 * time.Millisecond
-	slowPollInterval = 5 * time.Second
 )
 
 // voteStatus says whether the other nodes count the votes of an acceptor's disk. They do not count those of a clone, a
@@ -29,6 +28,8 @@ type voteStatus struct {
 	refusal   string // why the votes do not count, and the remedy; "" if they do
 	// isReplaceable is true if the disk is a clone, and a quorum answers a learner without it.
 	isReplaceable bool
+	// isComplete is true if all learners and proposers that gossip lists have answered.
+	isComplete bool
 }
 
 // proposerHealth is the part of a proposer's /health that describes the acceptors.
@@ -40,7 +41,7 @@ type proposerHealth struct {
 // trackVoteStatus keeps an acceptor's s.voteStatus up to date until ctx ends. A clone can never vote again. So, like an
 // acceptor with a damaged disk, it restarts blank once the cluster has run without it for --heal-after.
 func (s *Server) trackVoteStatus(ctx context.Context) {
-	for neededAt := time.Now(); ; {
+	for neededAt := time.Now(); ctx.Err() == nil; {
 		var own acceptor.Status
 		if s.Loop.Inspect(ctx, func() { own = s.role.Acceptor.Status() }) != nil {
 			return
@@ -59,12 +60,10 @@ func (s *Server) trackVoteStatus(ctx context.Context) {
 		} else if after := s.Settings.HealAfter; after > 0 && time.Since(neededAt) >= after {
 			s.role.BeginBlank("its disk was rolled back or copied, and the cluster has run without it for --heal-after")
 		}
-		wait := slowPollInterval
 		if now.refusal != "" || !now.confirmed && time.Since(s.Started) < clusterTimeout {
-			wait = fastPollInterval
-		}
-		if !sleep.For(ctx, wait) {
-			return
+			sleep.For(ctx, fastPollInterval)
+		} else {
+			s.role.AwaitPoll(ctx, now.confirmed && now.isComplete)
 		}
 	}
 }
@@ -85,6 +84,8 @@ func (s *Server) askVoteStatus(ctx context.Context, own *acceptor.Status) voteSt
 	status := deriveVoteStatus(s.Settings.ID, own, learners, proposers)
 	if len(learners)+len(proposers) == 0 {
 		status.refusal = strangersRefusal(own.Cluster, s.strangers())
+	} else {
+		status.isComplete = !slices.Contains(learners, nil) && !slices.Contains(proposers, nil)
 	}
 	return status
 }
