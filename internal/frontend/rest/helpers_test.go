@@ -195,6 +195,7 @@ func startNode(t testing.TB, book *addressBook, id paxos.NodeID, flags ...string
 	p := Parts{Shared: &store.Node{Node: endpoint.Node, Settings: s, Tokens: storetest.Tokens,
 		Version: func() paxos.Number { return paxos.Reads }}} // the newest cluster version
 	role := routes.Role{Rules: store.Rules(store.LimitsOf(s)),
+		AwaitPoll: func(ctx context.Context, _ bool) { <-ctx.Done() },
 		RaiseVersion: func(context.Context) (client.ClusterVersion, error) {
 			return client.ClusterVersion{Version: 1, Next: 2, Missing: []paxos.NodeID{"acceptor1"}}, nil
 		}}
