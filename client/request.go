@@ -3,7 +3,6 @@ package client
 import (
 	"bytes"
 	"context"
-	"encoding/json"
 	"errors"
 	"fmt"
 	"io"
@@ -13,6 +12,9 @@ import (
 	"net/url"
 	"sync/atomic"
 	"time"
+
+	"github.com/go-json-experiment/json"
+	jsonv1 "github.com/go-json-experiment/json/v1"
 
 	"paxos/client/api"
 	"paxos/internal/base/silence"
@@ -167,6 +169,10 @@ func (c *Client) tryOne(b timeBudget, at int, req *request, answer any) (next bo
 	return c.tryHTTP(ctx, c.addresses[at], req, b.serviceTimeout(), answer)
 }
 
+// answerOptions make an answer mean the same as for encoding/json, which takes three times as long to decode it. That
+// package's kind of errors would cost a second pass over the text.
+var answerOptions = json.JoinOptions(jsonv1.DefaultOptionsV1(), jsonv1.ReportErrorsWithLegacySemantics(false))
+
 // tryHTTP sends the request over HTTP to the service at the URL base. next reports whether the caller may try another
 // address.
 func (c *Client) tryHTTP(ctx context.Context, base string, req *request, timeout time.Duration,
@@ -192,7 +198,7 @@ func (c *Client) tryHTTP(ctx context.Context, base string, req *request, timeout
 		return req.refusalError(problemOf(response, text))
 	}
 	if err == nil {
-		err = json.Unmarshal(text, answer)
+		err = json.Unmarshal(text, answer, answerOptions)
 	}
 	if err == nil {
 		api.RestoreKeys(answer)

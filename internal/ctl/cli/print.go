@@ -4,7 +4,6 @@ import (
 	"bufio"
 	"bytes"
 	"cmp"
-	"encoding/json"
 	"fmt"
 	"io"
 	"os"
@@ -16,6 +15,9 @@ import (
 	"text/tabwriter"
 	"time"
 
+	"github.com/go-json-experiment/json"
+	"github.com/go-json-experiment/json/jsontext"
+	jsonv1 "github.com/go-json-experiment/json/v1"
 	"github.com/spf13/cobra"
 	"golang.org/x/term"
 
@@ -56,49 +58,20 @@ func (pr *Printer) Print(v any, table func(row func(cells ...any))) error {
 
 func (pr *Printer) PrintJSON(v any, indent string) error { return WriteJSON(pr.Out, v, indent) }
 
-// PrintKeysJSON writes what Print writes for keys as JSON. It encodes one key at a time, because a buffer for all of
-// them costs as much CPU as the encoding.
-func (pr *Printer) PrintKeysJSON(all client.Keys) error {
-	keys := all.Keys
-	if len(keys) == 0 {
-		return pr.PrintJSON(all, "  ")
-	}
-	var frame, key bytes.Buffer
-	all.Keys = keys[:0]
-	if err := WriteJSON(&frame, all, "  "); err != nil {
-		return err
-	}
-	before, after, _ := strings.Cut(frame.String(), "[]") // the keys are the first field
-	out, enc := bufio.NewWriterSize(pr.Out, 64<<10), json.NewEncoder(&key)
-	enc.SetEscapeHTML(false)
-	enc.SetIndent("    ", "  ")
-	separator := before + "[\n    "
-	for i := range keys {
-		key.Reset()
-		if err := enc.Encode(&keys[i]); err != nil {
-			return err
-		}
-		_, _ = out.WriteString(separator) // out keeps the error for Flush
-		_, _ = out.Write(client.ShownJSON(bytes.TrimSuffix(key.Bytes(), []byte("\n"))))
-		separator = ",\n    "
-	}
-	_, _ = out.WriteString("\n  ]" + after)
-	return out.Flush()
-}
-
 // WriteJSON writes v with keys as REST shows them, and without HTML escapes.
 func WriteJSON(to io.Writer, v any, indent string) error {
-	var b bytes.Buffer
-	enc := json.NewEncoder(&b)
-	enc.SetEscapeHTML(false)
-	enc.SetIndent("", indent)
+	options := []json.Options{jsonv1.DefaultOptionsV1(), jsontext.EscapeForHTML(false)}
+	if indent != "" {
+		options = append(options, jsontext.WithIndent(indent))
+	}
 	if lease, ok := v.(client.Lease); ok {
 		v = lease.Shown()
 	}
-	if err := enc.Encode(v); err != nil {
+	text, err := json.Marshal(v, options...)
+	if err != nil {
 		return err
 	}
-	_, err := to.Write(client.ShownJSON(b.Bytes()))
+	_, err = to.Write(client.ShownJSON(append(text, '\n')))
 	return err
 }
 

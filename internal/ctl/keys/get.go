@@ -170,11 +170,8 @@ func (g *getCmd) printRange(ctx context.Context, p *cli.Cluster, span client.Key
 	if all.Page != "" {
 		g.Note("%d keys in all; --limit left some out", all.Count)
 	}
-	switch g.Format {
-	case "value", "ndjson":
+	if g.Format == "value" || g.Format == "ndjson" {
 		return nil
-	case "json":
-		return g.PrintKeysJSON(all)
 	}
 	return g.Print(all, func(row func(...any)) { g.rows(row, all.Keys) })
 }

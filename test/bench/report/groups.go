@@ -20,7 +20,7 @@ var groups = []group{
 	{"large", []string{"values-fill", "values-slowest", "values-replace", "values-list", "values-watchers",
 		"values-written", "values-memory", "values-start", "keys-leases", "keys-written", "keys-memory", "keys-start",
 		"busy-list", "busy-replace"}},
-	{"replica", []string{"counter", "jobs"}},
+	{"replica", []string{"counter", "counter-reads", "jobs"}},
 }
 
 // Group returns the name of the page's block that shows a row, or "" if there is none.
