@@ -13,7 +13,7 @@ func (p *Proposer) tickSurveys() {
 	if p.phase == Leading || !p.election.isSurveyDue(p.tick) {
 		return
 	}
-	if !p.cfg.AsksLess || !p.mayCampaign() || !p.election.maySkipSurvey(p.adoption.Configuration, p.tick) {
+	if !p.mayCampaign() || !p.election.maySkipSurvey(p.adoption.Configuration, p.tick) {
 		p.survey()
 	}
 }

@@ -40,16 +40,15 @@ func (f *forwarder) admitFinish(now int) bool {
 	return isFirst
 }
 
-// leaderProbes is how often a leader asks a proposer to which it has a stream, in multiples of Config.ProbeTicks, if
-// Config.AsksLess is set. That keeps the proposer known, in case gossip drops it (see paxos.Routes.Tick).
+// leaderProbes is how often a leader asks a proposer to which it has a stream, in multiples of Config.ProbeTicks.
+// That keeps the proposer known, in case gossip drops it (see paxos.Routes.Tick).
 const leaderProbes = 5
 
 // tickRoutes asks the other proposers for their routes. The leader needs none, but asks too: that opens streams to
 // the proposers that cannot open one to the leader's port.
 func (p *Proposer) tickRoutes() {
 	for _, id := range p.forwarder.routes.Tick(p.forwarder.proposers) {
-		skips := p.cfg.AsksLess && p.lead != nil && p.tick%(leaderProbes*p.cfg.ProbeTicks) != 0 &&
-			p.cfg.Links.To(id).Losses != 0
+		skips := p.lead != nil && p.tick%(leaderProbes*p.cfg.ProbeTicks) != 0 && p.cfg.Links.To(id).Losses != 0
 		if id != p.cfg.Node && p.adoption.Done() && !skips {
 			p.send(id, paxos.Locate{})
 		}

@@ -8,10 +8,10 @@ import (
 	"paxos/proposer"
 )
 
-// newIdleFixture returns a proposer with the given Config.AsksLess. It has a stream to p2, but none to p3.
-func newIdleFixture(t *testing.T, asksLess bool) *fixture {
+// newIdleFixture returns a proposer that has a stream to p2, but none to p3.
+func newIdleFixture(t *testing.T) *fixture {
 	cfg := configOf("p1", 7)
-	cfg.AsksLess, cfg.ProbeTicks = asksLess, probeTicks
+	cfg.ProbeTicks = probeTicks
 	cfg.Links = func(id paxos.NodeID) paxos.Link {
 		if id == "p2" {
 			return paxos.Link{Losses: 1, Room: math.MaxInt}
@@ -49,7 +49,7 @@ func TestSurveysAreSkippedOnlyWithoutNews(t *testing.T) {
 		"silence": {func(m *paxos.Surveyed) bool { m.Silent = electionTicks - surveyTicks; return true }, intervals},
 		"loss":    {func(m *paxos.Surveyed) bool { return m.Question < 4 }, intervals},
 	} {
-		f, surveys := newIdleFixture(t, true), 0
+		f, surveys := newIdleFixture(t), 0
 		edit := func(id paxos.NodeID, m *paxos.Surveyed) bool { return id != "a3" || c.editLast(m) }
 		for range intervals * surveyTicks {
 			f.tickAnswering(edit)
@@ -69,10 +69,13 @@ func TestSurveysAreSkippedOnlyWithoutNews(t *testing.T) {
 }
 
 func TestSkippedSurveysDelayNoElection(t *testing.T) {
-	missedAt := func(asksLess bool, lastHeartbeat int) (now int) {
-		for f := newIdleFixture(t, asksLess); !f.p.MissesLeader() && now < 20*electionTicks; now++ {
+	missedAt := func(isIdle bool, lastHeartbeat int) (now int) {
+		for f := newIdleFixture(t); !f.p.MissesLeader() && now < 20*electionTicks; now++ {
 			f.tickAnswering(func(_ paxos.NodeID, m *paxos.Surveyed) bool {
 				m.Silent = uint32(max(0, now-lastHeartbeat))
+				if !isIdle {
+					m.Chosen = paxos.Slot(m.Question) // news, so that no survey is skipped
+				}
 				return true
 			})
 		}
@@ -87,7 +90,7 @@ func TestSkippedSurveysDelayNoElection(t *testing.T) {
 
 func TestLeaderRarelyAsksAProposerThatHasAStream(t *testing.T) {
 	const probes = 10
-	f := newIdleFixture(t, true)
+	f := newIdleFixture(t)
 	countLocates := func(tick func()) map[paxos.NodeID]int {
 		f.sent = nil
 		for range probes * probeTicks {

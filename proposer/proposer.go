@@ -34,10 +34,6 @@ type Config struct {
 	ResendTicks    int // minimum wait before an unanswered message is resent
 	ProbeTicks     int // interval of Locate messages; 0 means that nothing is forwarded
 
-	// AsksLess leaves out questions whose answers would change nothing: every second survey in an idle cluster, and
-	// most of a leader's Locate messages.
-	AsksLess bool
-
 	// Version returns the cluster version, as far as this node knows it. It decides the form of new values, which
 	// acceptors store. Nil means the first version.
 	Version func() paxos.Number

@@ -131,7 +131,7 @@ func (r *instance) makeProposer() routes.Role {
 		Node: s.ID, Seeds: s.Seeds(), Start: paxos.StartID(random.ID()), Seed: random.ID(),
 		TickMillis: uint64(s.Tick.Milliseconds()), ElectionTicks: s.Ticks(s.Election), HeartbeatTicks: s.Ticks(s.Heartbeat),
 		SurveyTicks: s.Ticks(s.Election / surveysPerPeriod), ResendTicks: s.Ticks(resendAfter),
-		TellTicks: s.Ticks(reportSnapshots), Window: s.Window, AsksLess: true,
+		TellTicks: s.Ticks(reportSnapshots), Window: s.Window,
 		ProbeTicks: s.Ticks(s.Election / probesPerPeriod), Version: r.clusterVersion, Links: r.link,
 		MaxBatch: batchCommands, MaxBatchBytes: max(batchBytes, s.MaxValueBytes),
 		MaxWaiting: waitingCommands, MaxWaitingBytes: int(r.budget.Shares.Leader),
