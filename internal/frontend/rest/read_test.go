@@ -88,6 +88,14 @@ func TestReadWaitsForItsTimeout(t *testing.T) {
 
 func TestWaitsForASlotDoNotBlockOtherReads(t *testing.T) {
 	t.Parallel()
+	const query = "?timeout=30s&consistency=session&session_token=0000000000000007"
+	for name, path := range map[string]string{"slot": "/read?slot=7&timeout=30s", "leases": "/lease" + query,
+		"lease": "/lease/00000000000000a1" + query} {
+		t.Run(name, func(t *testing.T) { checkWaitsDoNotBlockReads(t, path) })
+	}
+}
+
+func checkWaitsDoNotBlockReads(t *testing.T, path string) {
 	const waits = 40 // more than the ordinary queries that a client service sends at once
 	var arrived atomic.Int32
 	applied := make(chan struct{})
@@ -102,7 +110,7 @@ func TestWaitsForASlotDoNotBlockOtherReads(t *testing.T) {
 	defer readers.Wait()
 	defer close(applied)
 	for range waits {
-		readers.Go(func() { f.client.get(t, "/read?slot=7&timeout=30s") })
+		readers.Go(func() { f.client.get(t, path) })
 	}
 	testutil.Until(t, "all waits reach a learner", func() bool { return arrived.Load() >= waits })
 	if status, b := f.client.get(t, "/kv/k?prefix"); status != http.StatusOK {

@@ -87,7 +87,8 @@ func (c *Client) postQuery(ctx context.Context, at attempt, read store.Read, q *
 	ticket, isFeed := budget.TicketOf(ctx), q.Kind == query.Feed
 	switch {
 	case isFeed: // a poll for events mostly waits and has a small answer: no limit
-	case q.IsPage() && read.Seen != 0: // may wait long for a slot, so it must not block other queries
+	case read.Seen != 0 && (q.IsPage() || q.Kind == query.Lease || q.Kind == query.Leases):
+		// REST lets a caller name any slot. The query may wait long for it, so it must not block other queries.
 		release, ok := c.holdConnection(ctx)
 		if !ok {
 			return query.Answer{}, errFull
