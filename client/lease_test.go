@@ -6,6 +6,7 @@ import (
 	"io"
 	"maps"
 	"net/http"
+	"net/http/httptest"
 	"net/http/httptrace"
 	"slices"
 	"strings"
@@ -67,5 +68,24 @@ func TestKeepAliveUntilOutlastsSlowAndHangingServices(t *testing.T) {
 				t.Errorf("%s: KeepAliveUntil() = %v, want %v", name, err, tc.want)
 			}
 		})
+	}
+}
+
+func TestLeaseKeepsNothingOfABrokenAnswer(t *testing.T) {
+	var urls []string
+	for _, answer := range []string{`{"keys":["old"],"ttl_ms":`, `{"ttl_ms":1000}`} {
+		service := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
+			_, _ = io.WriteString(w, answer)
+		}))
+		defer service.Close()
+		urls = append(urls, service.URL)
+	}
+	c, err := client.New(urls)
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer c.Close()
+	if lease, err := c.Lease(t.Context(), 1); err != nil || len(lease.Keys) > 0 {
+		t.Errorf("Lease() = %+v, %v, want the second service's answer alone", lease, err)
 	}
 }

@@ -13,8 +13,7 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/go-json-experiment/json"
-	jsonv1 "github.com/go-json-experiment/json/v1"
+	json "github.com/go-json-experiment/json/v1" // behaves like encoding/json, and decodes twice as fast
 
 	"paxos/client/api"
 	"paxos/internal/base/silence"
@@ -169,10 +168,6 @@ func (c *Client) tryOne(b timeBudget, at int, req *request, answer any) (next bo
 	return c.tryHTTP(ctx, c.addresses[at], req, b.serviceTimeout(), answer)
 }
 
-// answerOptions make an answer mean the same as for encoding/json, which takes three times as long to decode it. That
-// package's kind of errors would cost a second pass over the text.
-var answerOptions = json.JoinOptions(jsonv1.DefaultOptionsV1(), jsonv1.ReportErrorsWithLegacySemantics(false))
-
 // tryHTTP sends the request over HTTP to the service at the URL base. next reports whether the caller may try another
 // address.
 func (c *Client) tryHTTP(ctx context.Context, base string, req *request, timeout time.Duration,
@@ -198,7 +193,7 @@ func (c *Client) tryHTTP(ctx context.Context, base string, req *request, timeout
 		return req.refusalError(problemOf(response, text))
 	}
 	if err == nil {
-		err = json.Unmarshal(text, answer, answerOptions)
+		err = json.Unmarshal(text, answer)
 	}
 	if err == nil {
 		api.RestoreKeys(answer)

@@ -2,11 +2,12 @@ package cli
 
 import (
 	"context"
-	"encoding/json"
 	"errors"
 	"net/url"
 	"path"
 	"strings"
+
+	json "github.com/go-json-experiment/json/v1" // the client's decoder
 
 	"paxos/client"
 	"paxos/internal/base/exit"
