@@ -121,6 +121,7 @@ func (c *Client) renewBefore(ctx context.Context, lease LeaseID, end time.Time) 
 		leased Leased
 		err    error
 	}
+	service := c.lastAddress.Load()
 	first, second := make(chan result, 1), make(chan result, 1)
 	go func() {
 		var r result
@@ -134,7 +135,8 @@ func (c *Client) renewBefore(ctx context.Context, lease LeaseID, end time.Time) 
 		}
 	case <-time.After(min(attemptTimeout, time.Until(end)/3)):
 	}
-	c.lastAddress.Add(1) // the first service may hang
+	// The service may hang. Renewals that are late together move on by one service.
+	c.lastAddress.CompareAndSwap(service, service+1)
 	go func() {
 		leased, err := c.KeepAlive(ctx, lease)
 		second <- result{leased, err}
