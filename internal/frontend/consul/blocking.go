@@ -57,7 +57,7 @@ func (r *request) readOptions() (o readOptions, err error) {
 type readResult struct {
 	responses []kv.Response
 	revision  kv.Revision // the revision at which the keys were read
-	compacted kv.Revision // the history below it is gone; 0 also if one key of the store was read
+	compacted kv.Revision // the history below it is gone; a read of a single key does not report it
 	newest    kv.Revision // the highest mod revision of the keys that were found
 	// index is the value of X-Consul-Index. It is newest if a single key was requested and found. Otherwise it is the
 	// store's revision, because a deleted key leaves no revision behind.
@@ -130,7 +130,7 @@ type keysWait struct {
 // awaitKeys waits for a change of the ranges. It reports false if the wait is over, or the node stops. However short
 // the wait, it finishes its search of the history, unless that takes longer than historySearchTimeout.
 func (s *Server) awaitKeys(ctx context.Context, r *request, set *flat.WatchSet, w keysWait) (changed bool, _ error) {
-	wait := flat.Wait{From: w.from, Until: w.deadline}
+	wait := flat.Wait{From: w.from, Until: w.deadline, Through: w.first.revision}
 	for _, op := range w.ranges {
 		wait.Spans = append(wait.Spans, op.Range.Span)
 	}
