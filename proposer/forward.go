@@ -48,7 +48,8 @@ const leaderProbes = 5
 // the proposers that cannot open one to the leader's port.
 func (p *Proposer) tickRoutes() {
 	for _, id := range p.forwarder.routes.Tick(p.forwarder.proposers) {
-		skips := p.lead != nil && p.tick%(leaderProbes*p.cfg.ProbeTicks) != 0 && p.cfg.Links.To(id).Losses != 0
+		hasStream := p.cfg.Links.To(id).Losses != 0
+		skips := p.lead != nil && hasStream && p.tick%(leaderProbes*p.cfg.ProbeTicks) != 0
 		if id != p.cfg.Node && p.adoption.Done() && !skips {
 			p.send(id, paxos.Locate{})
 		}

@@ -51,7 +51,7 @@ func (s *Store) Lease(ctx context.Context, call Call, command any) (LeaseResult,
 	deadline := time.Now().Add(s.Timeout(call.Timeout))
 	if _, isRenewal := command.(kv.KeepAlive); isRenewal {
 		// Overlapping renewals wait for the same instant, and so share a slot. They cannot share a kv.Renew, whose
-		// result has only whole seconds, and no outcome of its own for each caller.
+		// result has only whole seconds. Each caller must also be able to look up its own command's outcome.
 		defer s.keepAlives.Add(-1)
 		if s.keepAlives.Add(1) > 1 {
 			sleep.For(ctx, tuning.UntilNext(RenewalsEvery))

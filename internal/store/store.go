@@ -251,8 +251,9 @@ func (s *Store) commandResult(settled *paxos.Settled, err error, key string) (Co
 // freshnessOfResult reports whether a result may be that of an earlier request with the same idempotency key, and so be
 // out of date. It also returns the freshness of a read that sees the state after this request.
 //
-// A learner reports an outcome together with a watermark above the slot of this request's own command. If no reported
-// watermark is beyond the result's slot, that is the slot of this command, which was chosen after the request began.
+// A repeated key returns the slot of the first request. But a learner reports every outcome with a watermark above the
+// slot of this request's own command. So if the highest watermark is just above the result's slot, this request's own
+// command is in that slot, and the result is new.
 func (s *Store) freshnessOfResult(ctx context.Context, c serve.Command) (fresh Freshness, mayBeOld bool) {
 	if c.Key == "" {
 		return freshnessAfter(c.Slot), false

@@ -63,12 +63,14 @@ func (r *instance) publishLeader(ctx context.Context) {
 		var next gossip.Hint
 		changed := func() bool {
 			ballot, phase := r.role.Proposer.Ballot()
-			if next = (gossip.Hint{}); phase == proposer.Leading {
+			next = gossip.Hint{}
+			if phase == proposer.Leading {
 				next = gossip.Hint{Leader: r.settings.ID, Ballot: ballot}
 			}
 			return next != claim && phase != proposer.Preparing
 		}
-		if r.gossip.SetLeader(claim); r.loop.Await(ctx, changed) != nil {
+		r.gossip.SetLeader(claim)
+		if r.loop.Await(ctx, changed) != nil {
 			return
 		}
 		claim = next

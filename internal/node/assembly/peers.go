@@ -223,6 +223,7 @@ type pollSchedule struct {
 
 // wait returns when the next poll is due, or ctx ends. isConclusive says whether the last poll left no question open.
 func (p *pollSchedule) wait(ctx context.Context, isConclusive bool) {
+	// The last poll's result reflects all activity up to covered. Another poll can tell more only after new activity.
 	covered := p.settled
 	for waited := slowPollInterval; sleep.For(ctx, slowPollInterval-settleTime); waited += slowPollInterval {
 		p.settled = p.observe(ctx)
