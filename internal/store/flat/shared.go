@@ -2,6 +2,7 @@ package flat
 
 import (
 	"context"
+	"errors"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -46,6 +47,10 @@ type sharedRead struct {
 	answer  query.Answer
 	bytes   int64 // of answer
 	err     error
+
+	// previousFailed is closed if the read before this one has found no learner or no quorum. previousErr is its error.
+	previousFailed chan struct{}
+	previousErr    error
 }
 
 // ask queries a learner. The answer may be shared, so the caller must not change it. The answer's memory is charged to
@@ -64,15 +69,17 @@ func (s *Store) ask(ctx context.Context, by store.Caller, fresh Freshness, q *qu
 	key := readKey{options, string(q.Append(nil)), t != nil}
 	read := s.shared.join(key, &s.node.Budget, t.Caller())
 	if read == nil { // nobody can join this read, so it needs no goroutine and no ticket of its own
-		defer s.startNext(key)
+		var failure error
+		defer func() { s.startNext(key, failure) }()
 		a, err := s.askUnshared(ctx, options, q)
 		if err != nil && ctx.Err() != nil {
-			err = s.timeoutError(t)
+			return a, s.timeoutError(t)
 		}
+		failure = err
 		return a, err
 	}
 	leave := func() { s.shared.leave(key, read) }
-	if err := s.awaitShared(ctx, read); err != nil {
+	if err := s.awaitShared(ctx, read, options.timeout); err != nil {
 		leave()
 		return query.Answer{}, err
 	}
@@ -86,8 +93,11 @@ func (s *Store) ask(ctx context.Context, by store.Caller, fresh Freshness, q *qu
 }
 
 // awaitShared waits for a shared read. Once the caller's limit on waiting for the budget (Ticket.Patience) has passed,
-// it gives up, but only if requests are queued for the budget.
-func (s *Store) awaitShared(ctx context.Context, read *sharedRead) error {
+// it gives up, but only if requests are queued for the budget. Once timeout has passed, it gives up if the previous read
+// has failed. Otherwise a caller would wait out an outage twice: for the previous read, and for its own.
+func (s *Store) awaitShared(ctx context.Context, read *sharedRead, timeout time.Duration) error {
+	var previousFailed <-chan struct{}
+	overdue := time.After(timeout)
 	var patienceTimer <-chan time.Time
 	if t := budget.TicketOf(ctx); t != nil {
 		patienceTimer = time.After(t.Patience)
@@ -98,6 +108,10 @@ func (s *Store) awaitShared(ctx context.Context, read *sharedRead) error {
 			return read.err
 		case <-ctx.Done():
 			return s.timeoutError(budget.TicketOf(ctx))
+		case <-overdue:
+			previousFailed = read.previousFailed
+		case <-previousFailed:
+			return read.previousErr
 		case <-patienceTimer:
 			if s.node.Budget.Memory.HasWaiters() || s.node.Budget.Processors.HasWaiters() {
 				return budget.ErrBusy
@@ -127,21 +141,29 @@ func (s *Store) askUnshared(ctx context.Context, options queryOptions, q *query.
 	return a, err
 }
 
-// startNext starts the read that waits behind the one that has ended, if there is one.
-func (s *Store) startNext(key readKey) {
+// startNext starts the read that waits behind the one that has ended with previousErr, if there is one.
+func (s *Store) startNext(key readKey, previousErr error) {
 	read := s.shared.takeNext(key)
 	if read == nil {
 		return
 	}
+	if e, ok := errors.AsType[*serve.Error](previousErr); ok && isTemporary(e) {
+		read.previousErr = previousErr
+		close(read.previousFailed)
+	}
 	go func() {
-		defer s.startNext(key)
 		q, err := query.ReadQuery([]byte(key.query)) // a copy: a caller may leave and change its own
 		if read.err = err; err == nil {
 			read.answer, read.err = s.askUnshared(&read.ticket, key.queryOptions, q)
 		}
 		read.bytes = read.answer.Bytes()
 		context.AfterFunc(&read.ticket, read.ticket.Release)
+		failure := read.err
+		if read.ticket.Err() != nil {
+			failure = nil // all callers have left, so the error says nothing about the cluster
+		}
 		close(read.done)
+		s.startNext(key, failure)
 	}()
 }
 
@@ -161,7 +183,7 @@ func (r *sharedReads) join(key readKey, b *budget.Budget, caller string) *shared
 		}
 		ctx, cancel := context.WithCancel(context.Background())
 		read = &sharedRead{ticket: b.Ticket(ctx, caller, nil, budget.Forever), cancel: cancel,
-			done: make(chan struct{})}
+			done: make(chan struct{}), previousFailed: make(chan struct{})}
 		read.ticket.Copies = func(int64) int64 { return 0 } // each caller reserves memory for its own copies
 		r.next[key] = read
 	}
