@@ -126,7 +126,8 @@ func New(addresses []string, opts ...Option) (*Client, error) {
 	return c, nil
 }
 
-// Close closes the Client's streams and idle connections.
+// Close closes the Client's streams and idle connections. It ends no call, and a later call connects again, so cancel
+// the calls' contexts first.
 func (c *Client) Close() {
 	c.writeStreams.close()
 	c.readStreams.close()

@@ -3,6 +3,7 @@ package client
 import (
 	"errors"
 	"net/http"
+	"strings"
 )
 
 // A failed call's error matches one of these with [errors.Is]. If a service answered, [errors.As]
@@ -35,7 +36,10 @@ var (
 // callError pairs one of the errors above with its cause, a *Problem if a service answered.
 type callError struct{ class, cause error }
 
-func (e *callError) Error() string { return e.class.Error() + ": " + e.cause.Error() }
+func (e *callError) Error() string {
+	prefix := e.class.Error() + ": "
+	return prefix + strings.TrimPrefix(e.cause.Error(), prefix) // a service may name the class too
+}
 
 func (e *callError) Unwrap() []error { return []error{e.class, e.cause} }
 
