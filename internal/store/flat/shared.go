@@ -93,8 +93,8 @@ func (s *Store) ask(ctx context.Context, by store.Caller, fresh Freshness, q *qu
 }
 
 // awaitShared waits for a shared read. Once the caller's limit on waiting for the budget (Ticket.Patience) has passed,
-// it gives up, but only if requests are queued for the budget. Once timeout has passed, it gives up if the previous read
-// has failed. Otherwise a caller would wait out an outage twice: for the previous read, and for its own.
+// it gives up, but only if requests are queued for the budget. Once timeout has passed, it gives up if the previous
+// read has failed. Otherwise a caller would wait out an outage twice: for the previous read, and for its own.
 func (s *Store) awaitShared(ctx context.Context, read *sharedRead, timeout time.Duration) error {
 	var previousFailed <-chan struct{}
 	overdue := time.After(timeout)
