@@ -34,6 +34,7 @@ var ignoredFields = map[string]string{
 	"proposer.election.random":           "only decides how long a campaign waits",
 	"proposer.election.surveyNumber":     "a survey's number; surveys are sent and answered within one step",
 	"proposer.election.surveys":          "each campaign sends a new survey; maxNumber and Chosen keep the old results",
+	"proposer.election.surveyedAt":       "a tick: no survey is skipped here, because every reply reports a timeout",
 	"proposer.election.followingSince":   "a tick",
 	"proposer.election.lostElections":    "only decides how long a campaign waits",
 	"proposer.election.stableTicks":      "ticks",
