@@ -102,12 +102,17 @@ func isGap(p backup.ArchivePeriod) bool { return p.Gap }
 // segmentsIn returns the log segments of an archive directory, in the order of their slots. It omits bases, and marks
 // (segments without entries).
 func (c *driver) segmentsIn(dir string) archive.Catalog {
+	return slices.DeleteFunc(c.filesIn(dir), func(f *archive.File) bool { return f.IsBase || f.IsMark() })
+}
+
+// filesIn returns the files of an archive, in the order of their last slots.
+func (c *driver) filesIn(dir string) archive.Catalog {
 	location, err := backups.At(dir, backups.S3{})
 	c.must(err)
 	files, err := archive.List(c.t.Context(), location)
 	c.must(err)
 	slices.SortFunc(files, func(a, b *archive.File) int { return cmp.Compare(a.Last, b.Last) })
-	return slices.DeleteFunc(files, func(f *archive.File) bool { return f.IsBase || f.IsMark() })
+	return files
 }
 
 // damageSegment removes or truncates a segment.

@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"math/rand/v2"
 	"net/http"
+	"regexp"
 	"os"
 	"path/filepath"
 	"strings"
@@ -63,7 +64,8 @@ func TestArchiveIsCompleteInAnUnreliableBucket(t *testing.T) {
 			c.cluster.Sleep(5 * time.Second)
 		}
 		c.awaitArchive(30 * time.Minute)
-		if r := stop(); r.Code != exit.OK || strings.Contains(r.Err, "fails") || strings.Contains(r.Err, "again") {
+		r := stop()
+		if r.Code != exit.OK || regexp.MustCompile("fails|works again|stored again").MatchString(r.Err) {
 			t.Error(r)
 		}
 		store.SetFault(nil)

@@ -173,7 +173,13 @@ func (r *archivedRun) killFollower() {
 	}
 	r.stop()
 	segments := r.segmentsIn(r.location)
-	r.damageSegment(r.location, segments[len(segments)-1], r.rng.IntN(2) == 0)
+	newest := segments[len(segments)-1]
+	r.damageSegment(r.location, newest, r.rng.IntN(2) == 0)
+	for _, f := range r.filesIn(r.location) {
+		if f.IsMark() && f.Last >= newest.Last { // a follower writes a mark only after that read-back
+			r.damageSegment(r.location, f, true)
+		}
+	}
 	r.sendRandomCommand()
 	r.stop = r.startBackupFollower(r.location + " --every 2s")
 	r.awaitArchive(archiveDelay)
