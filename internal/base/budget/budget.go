@@ -83,8 +83,10 @@ type Budget struct {
 	derived        *derivedLimits
 }
 
-// derivedLimits holds the values of a Budget that change with the limits, other than the sizes of accounts.
+// derivedLimits holds what the copies of a Budget share beside its accounts: the values that change with the limits,
+// and the users' connections.
 type derivedLimits struct {
+	users    userConnections
 	hasState bool
 	loan     atomic.Int64 // Shares.Loan
 	// largestAnswer is the most memory that one answer may take, if no other is in progress. It then uses the second
@@ -107,6 +109,7 @@ func New(l Limits, hasState bool) Budget {
 		surplusPerPort: max(min(files/8/maxPorts, s.Open/16/ConnectionBytes), 8),
 		derived:        &derivedLimits{hasState: hasState},
 	}
+	b.derived.users.byUser = map[string]map[*Connection]struct{}{}
 	b.Resize(l)
 	return b
 }

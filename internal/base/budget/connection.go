@@ -18,11 +18,12 @@ const surplusTimeout = 100 * time.Millisecond
 // admits a few surplus connections. On those, a server must serve only peers, probes and renewals.
 type Port struct {
 	budget Budget
-	// open counts all connections of the port, and surplus counts its surplus connections.
+	// open counts the connections within the port's limit, and surplus counts its surplus connections.
 	open, surplus *Account
 }
 
-// NewPort returns a port that admits at most limit connections.
+// NewPort returns a port that admits at most limit connections. Further connections wait. But while users are
+// connected, further connections are surplus, so that the port learns whose they are (users.go).
 func (b *Budget) NewPort(limit int) *Port {
 	return &Port{*b, NewAccount(Sizes{Size: int64(limit)}), NewAccount(Sizes{Size: b.surplusPerPort})}
 }
@@ -35,9 +36,11 @@ type Connection struct {
 	port    *Port
 	link    Link
 	hasRoom atomic.Bool
+	user    atomic.Pointer[string] // nil unless the connection is listed in userConnections
 
 	mu       sync.Mutex
 	released bool
+	hasSlot  bool // portSlot is held
 	// portSlot and surplus are held in the port's two accounts, and file and memory in the budget's.
 	portSlot, file, memory, surplus Hold
 }
@@ -55,8 +58,8 @@ func ConnectionOf(conn any) *Connection {
 func (p *Port) Admit(ctx context.Context, c *Connection, caller string, cut func()) error {
 	c.port, c.link.Cut, c.file.Caller, c.memory.Caller = p, cut, caller, caller
 	c.portSlot.Account, c.file.Account, c.surplus.Account = p.open, p.budget.Files, p.surplus
-	if err := c.portSlot.Reserve(ctx, 1, Forever); err != nil {
-		return err
+	for shared := p.budget.derived; !c.hasSlot && ctx.Err() == nil && (shared == nil || shared.users.isEmpty()); {
+		c.hasSlot = c.portSlot.Reserve(ctx, 1, time.Second) == nil
 	}
 	for ctx.Err() == nil {
 		if !c.IsSurplus() || c.surplus.Reserve(ctx, 1, surplusTimeout) == nil {
@@ -73,8 +76,9 @@ func (c *Connection) IsSurplus() bool {
 	}
 	c.mu.Lock()
 	defer c.mu.Unlock()
+	c.hasSlot = c.hasSlot || !c.released && c.portSlot.Try(1)
 	switch {
-	case c.released, c.hasRoom.Load(), !c.file.Try(1):
+	case c.released, c.hasRoom.Load(), !c.hasSlot, !c.file.Try(1):
 	case c.takeMemory():
 		c.hasRoom.Store(true)
 		c.surplus.Release()
@@ -115,6 +119,9 @@ const connectionEighths = 7
 func (c *Connection) Release() {
 	c.mu.Lock()
 	defer c.mu.Unlock()
+	if user := c.user.Load(); user != nil {
+		c.port.budget.derived.users.remove(*user, c)
+	}
 	c.released = true
 	for _, h := range [...]*Hold{&c.memory, &c.file, &c.surplus, &c.portSlot} {
 		h.Release()
@@ -153,13 +160,16 @@ func (b *Budget) Lacks() string {
 	return ""
 }
 
-// TryOpen reserves n bytes of Open, or else of Loan, for an empty hold. It reports whether it did.
+// TryOpen reserves n bytes of Open, or else of Loan, for an empty hold. It reports whether it did. If the hold's
+// caller is a user, it may close connections of a heavier user.
 func (b *Budget) TryOpen(h *Hold, n int64) bool {
-	if h.Account = b.Open; h.Try(n) {
-		return true
-	}
-	h.Account = b.Loan
-	return h.tryWithin(n, 8)
+	return b.TryFairly(h.Caller, func() bool {
+		if h.Account = b.Open; h.Try(n) {
+			return true
+		}
+		h.Account = b.Loan
+		return h.tryWithin(n, 8)
+	})
 }
 
 // SetState resizes Loan for a learner's state of this size. It closes connections that have borrowed memory until the

@@ -5,6 +5,8 @@ import (
 	"errors"
 	"math"
 	"time"
+
+	"paxos/internal/base/timing"
 )
 
 var (
@@ -72,6 +74,7 @@ func (h *Hold) Reserve(ctx context.Context, n int64, patience time.Duration) err
 	if w == nil {
 		return err
 	}
+	defer TimingOf(ctx).Begin().End(timing.Turn)
 	timer := time.NewTimer(patience)
 	defer timer.Stop()
 	select {

@@ -5,6 +5,8 @@ import (
 	"errors"
 	"net/netip"
 	"time"
+
+	"paxos/internal/base/timing"
 )
 
 // Ticket holds the reservations of one request: memory for its body and its latest answer, and a turn at a processor. A
@@ -24,6 +26,9 @@ type Ticket struct {
 	Patience time.Duration // the time limit of one wait, or of all waits in one Fit
 	// Copies returns the bytes that the front end needs to send an answer of this size. Nil stands for three copies.
 	Copies func(size int64) int64
+	// Timing records where the request's time goes, and Connection is the connection on which it came. Both may be nil.
+	Timing     *timing.Request
+	Connection *Connection
 
 	// processors and open are the accounts Budget.Processors and Budget.Open.
 	processors, open *Account
@@ -58,6 +63,14 @@ func TicketOf(ctx context.Context) *Ticket {
 	return t
 }
 
+// TimingOf returns the Timing of a request's ticket, or nil.
+func TimingOf(ctx context.Context) *timing.Request {
+	if t := TicketOf(ctx); t != nil {
+		return t.Timing
+	}
+	return nil
+}
+
 // Caller returns the caller's name.
 func (t *Ticket) Caller() string {
 	if t == nil {
@@ -70,6 +83,14 @@ func (t *Ticket) Caller() string {
 func (t *Ticket) SetCaller(name string) {
 	if t != nil {
 		t.Hold.Caller = name
+	}
+}
+
+// SetUser is like SetCaller for a user, and also makes the connection count as that user's.
+func (t *Ticket) SetUser(name string) {
+	if t != nil {
+		t.Hold.Caller = name
+		t.Connection.SetUser(name)
 	}
 }
 
