@@ -46,6 +46,8 @@ type Settled struct {
 	Reason    Reason
 	Answering int
 	Needed    int
+	// LearnerTicks is how long the session knew that the command was chosen, and waited for a learner.
+	LearnerTicks int
 }
 
 // Fate is what a session knows about a command when it must answer the user.

@@ -38,6 +38,8 @@ const (
 	TokensVersion Number = 7
 	// UndoVersion adds kv.Skip, and conditions on the last deletion of a key (kv.TargetDeletion).
 	UndoVersion Number = 7
+	// QuotaVersion adds kv.Quota, and gives idempotency keys and leases to the users who made them.
+	QuotaVersion Number = 7
 	// OldestVersion is the version of the previous release. A node talks only to nodes that can read this version, and
 	// a cluster below it accepts no new data until it is raised. Stored data of every lower version still opens.
 	OldestVersion Number = 6

@@ -188,7 +188,7 @@ func (c caller) authorize(v *View, command any) *Failure {
 		return c.checkAccess(MayReadWrite, o.Queue.Span(o.Name))
 	case Proclaim:
 		return c.checkAccess(MayReadWrite, o.Queue.Span(o.Name))
-	case burn, Skip, userCommand: // a burn by session and sequence does not show who owns the burnt command
+	case burn, Skip, Quota, RemoveQuota, userCommand: // a burn by name does not show who owns the burnt command
 		return NotRoot(c.name)
 	}
 	return nil

@@ -194,9 +194,7 @@ func (m *Machine) applyBundle(at paxos.Outcome, parts []part) []byte {
 // command or part.
 func (m *Machine) conditionalPut(t Flat, readLimit int) []byte {
 	result := m.txn(&t.Txn, newBudget(max(readLimit, 0), MaxWork, true))
-	m.endRevision()
-	result.Revision = m.revision
-	return m.encodeResult(result)
+	return m.encodeResult(m.endCommand(result, true))
 }
 
 // Unbundle calls visit with the outcome of every part of a bundle, in order. The outcomes share the memory of the

@@ -1,6 +1,7 @@
 package kv
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"slices"
@@ -145,6 +146,10 @@ func (l Limits) check(o any) error {
 		return checkTTL(o.TTL)
 	case Skip:
 		return l.checkSkip(o)
+	case Quota:
+		return cmp.Or(o.Check(), l.checkKey(o.Prefix))
+	case RemoveQuota:
+		return l.checkKey(o.Prefix)
 	case Acquire:
 		if o.TTL != 0 || o.Lease == 0 { // an Acquire with an existing lease needs no TTL
 			if err := checkTTL(o.TTL); err != nil {

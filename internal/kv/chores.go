@@ -1,6 +1,8 @@
 package kv
 
 import (
+	"math"
+
 	"paxos/internal/base/trees"
 	"paxos/internal/rsm"
 	"paxos/paxos"
@@ -11,6 +13,26 @@ import (
 type History struct {
 	Revisions uint64
 	Bytes     int
+	// Recent, unless it is 0, is a revision that is kept despite these bounds, as long as the history has at most Room
+	// bytes.
+	Recent Revision
+	Room   int
+}
+
+// These bound the history. They are shares of a limit on the state, in percent.
+const (
+	maxHistoryPercent = 50
+	minHistoryPercent = 2
+	fillPercent       = 90 // history may fill the state up to this share
+)
+
+// HistoryWithin returns how many bytes of limit the history may take, if other data takes others bytes.
+func HistoryWithin(limit, others int) int {
+	percent := limit / 100
+	if percent == 0 {
+		return math.MaxInt / 2 // no bound; MaxInt would overflow as a float64
+	}
+	return min(maxHistoryPercent*percent, max(fillPercent*percent-others, minHistoryPercent*percent))
 }
 
 // Chores returns the bodies of the maintenance commands that are due, which learners propose without a session. They
@@ -52,6 +74,10 @@ func (m *Machine) compactable(keep History) (revision Revision) {
 			divisor *= 8
 		}
 		revision = max(revision, m.gaps.goBack(m.revision, kept/divisor))
+	}
+	// Without room, the history before keep.Recent goes first. That may be enough.
+	if keep.Recent != 0 && (m.HistoryBytes() <= keep.Room || m.compacted < keep.Recent || m.needsSweep()) {
+		return min(revision, keep.Recent)
 	}
 	return revision
 }

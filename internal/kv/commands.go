@@ -59,6 +59,10 @@ const (
 
 	// This operation needs paxos.UndoVersion.
 	opSkip = 39
+
+	// These operations need paxos.QuotaVersion.
+	opQuota       = 40
+	opRemoveQuota = 41
 )
 
 // ErrUnknownCommand is wrapped by the error for a command that this release cannot decode. A learner that finds such a
@@ -105,8 +109,8 @@ func Burn(name paxos.CommandName) []byte {
 }
 
 // Encode returns the body of a command: Open, Touch, ExpireSession, Txn, Flat, Bundle, Grant, KeepAlive, Renew, Revoke,
-// Expire, Compact, Acquire, Release, Proclaim, Raise, paxos.Configure, paxos.Hold, Limit, MoveValues, Skip, or a
-// command that changes users. It panics on any other type. Use Check to validate the command.
+// Expire, Compact, Acquire, Release, Proclaim, Raise, paxos.Configure, paxos.Hold, Limit, MoveValues, Skip, Quota,
+// RemoveQuota, or a command that changes users. It panics on any other type. Use Check to validate the command.
 func Encode(command any) []byte {
 	b := []byte{bodyVersion, 0}
 	switch c := command.(type) {
@@ -160,6 +164,10 @@ func Encode(command any) []byte {
 	case Skip:
 		b[1] = opSkip
 		b = codec.PutList(codec.PutUint(b, c.Above), c.Spans, putSpan)
+	case Quota:
+		b = c.append([]byte{bodyVersion, opQuota})
+	case RemoveQuota:
+		b = codec.PutBytes([]byte{bodyVersion, opRemoveQuota}, c.Prefix)
 	case userCommand:
 		b[1] = c.op()
 		b = c.put(b)
@@ -252,6 +260,10 @@ func readOperands(op byte, t *txnReader) any {
 		return MoveValues{}
 	case opSkip:
 		return Skip{Revision(r.Uint("revision")), codec.ReadList(r, 2, "spans", readSpan)}
+	case opQuota:
+		return readQuota(r)
+	case opRemoveQuota:
+		return RemoveQuota{r.String("prefix")}
 	case opDiskLimit:
 		l := readLimit(r)
 		if l.Compacts, l.DiskBytes = r.Bool("compacts"), r.Int("limit on the disk"); l.DiskBytes == 0 {

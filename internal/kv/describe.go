@@ -59,6 +59,10 @@ func Describe(body []byte) Description {
 			d.Keys = append(d.Keys, KeyUse{Span: span})
 		}
 		return d
+	case Quota:
+		return Description{Verb: "quota-set", Keys: []KeyUse{{Span: Prefix(c.Prefix)}}}
+	case RemoveQuota:
+		return Description{Verb: "quota-remove", Keys: []KeyUse{{Span: Prefix(c.Prefix)}}}
 	case Acquire:
 		return Description{Verb: "acquire", Keys: []KeyUse{{Span: c.Queue.Span(c.Name)}}}
 	case Release:

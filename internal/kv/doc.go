@@ -12,6 +12,6 @@
 // make, and any goroutine may read it.
 //
 // Begin with operations.go, which defines the commands and their results. machine.go applies commands, txn.go executes
-// transactions, and store.go holds the keys and their history. flat.go maps the names of etcd and Consul to keys, and
-// limit.go bounds the size of the state.
+// transactions, and store.go holds the keys and their history. flat.go maps the names of etcd and Consul to keys,
+// limit.go bounds the size of the state, and quotas.go that of a prefix.
 package kv

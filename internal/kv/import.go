@@ -77,5 +77,6 @@ func (i *Importer) Finish(revision Revision) (_ *View, orphans int) {
 		}
 		return true
 	})
+	v.recountQuotas()
 	return v.freeze(), orphans
 }

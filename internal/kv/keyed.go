@@ -11,6 +11,47 @@ import (
 // applied later.
 func (v *View) Outcome(key string) (o paxos.Outcome, known bool) { return v.log.Outcome(key) }
 
+// recordedKey returns the name under which the caller's idempotency key is recorded. The first user of a key gets the
+// key itself. Any other user gets the key with that user's name, after a byte that no key contains. A key without a
+// user, which Root has burnt or which is older than the users, stays the same for all. Root shares a key with
+// its first user.
+func (v *View) recordedKey(c caller, key string) string {
+	if c.roles == nil || v.Version() < paxos.QuotaVersion {
+		return key
+	}
+	own := key + "\xff" + c.name
+	if _, known := v.Outcome(own); known {
+		return own
+	}
+	first, _ := v.Outcome(key)
+	if owner, _ := SplitOwner(first.Result); owner != "" && owner != c.name {
+		return own
+	}
+	return key
+}
+
+// burnKey cancels the caller's idempotency key unless it has an outcome, and returns the key's encoded outcome.
+func (m *Machine) burnKey(at paxos.Outcome, key string) []byte {
+	var burnt *rsm.KeyNote
+	key = m.recordedKey(m.caller, key)
+	outcome, known := m.Outcome(key)
+	if !known {
+		if fail := m.checkKeyCapacity(key); fail != nil {
+			return EncodeResult(Result{Revision: m.revision, Failure: fail})
+		}
+		outcome = paxos.Outcome{Verdict: paxos.Burnt, Slot: at.Slot, Position: at.Position}
+		if m.caller.roles != nil && m.Version() >= paxos.QuotaVersion {
+			outcome.Result = appendOwner(nil, m.caller.name)
+		}
+		burnt = &rsm.KeyNote{Key: key, Outcome: outcome}
+	}
+	if fail := m.caller.mayReadOutcome(outcome); fail != nil {
+		return EncodeResult(Result{Revision: m.revision, Failure: fail})
+	}
+	m.burnt = burnt
+	return paxos.AppendOutcome(nil, m.caller.filterOutcome(outcome))
+}
+
 // OutcomeOf returns the outcome of the command with this name (session and sequence number). The verdict Confirmed
 // means that its client no longer needed the outcome. Expired means that its session is not open; if it once was, the
 // command may have taken effect.

@@ -20,6 +20,7 @@ type lease struct {
 	due     paxos.LogTime
 	renewal uint64
 	origin  leaseOrigin
+	owner   *string // the user who granted it, or nil; a string would make every lease larger
 }
 
 // leaseOrigin is the kind of command that granted a lease. The numbers are stored in snapshots.
@@ -170,15 +171,29 @@ func (v *View) grant(id LeaseID, ttl paxos.LogTime, origin leaseOrigin) (*lease,
 	return l, nil
 }
 
-func (v *View) keepAlive(id LeaseID) (*lease, *Failure) {
-	l := v.lease(id)
+// grantToCaller applies a Grant. The lease belongs to the command's user whenever it has no keys.
+func (m *Machine) grantToCaller(g Grant) (*lease, *Failure) {
+	l, fail := m.grant(g.ID, g.TTL, byGrant)
+	if fail == nil && m.users.enabled && m.Version() >= paxos.QuotaVersion {
+		l.owner = new(m.caller.name) // no View has the lease yet
+	}
+	return l, fail
+}
+
+// keepAlive renews a lease. A lease of Root's passes to the user who renews it, because Root grants the leases of an
+// import on behalf of their programs.
+func (m *Machine) keepAlive(id LeaseID) (*lease, *Failure) {
+	l := m.lease(id)
 	if l == nil {
 		return nil, noLease(id)
 	}
 	renewed := *l
-	renewed.due = v.Time() + l.ttl
+	renewed.due = m.Time() + l.ttl
 	renewed.renewal++
-	v.setLease(&renewed)
+	if m.caller.roles != nil && m.caller.checkOwner(l) != nil && m.users.IsRoot(Identity{User: *l.owner}) {
+		renewed.owner = new(m.caller.name)
+	}
+	m.setLease(&renewed)
 	return &renewed, nil
 }
 

@@ -56,8 +56,8 @@ const (
 	announceBytes = 64 << 10
 )
 
-// quota holds the learners' limits.
-type quota struct {
+// learnerLimits holds the learners' limits.
+type learnerLimits struct {
 	limits []Limit // the lowest first; Views share the list, so it is never altered
 	full   bool    // the state exceeded the lowest limit, and has not fallen to ResumePercent of it since
 }
@@ -67,7 +67,7 @@ func lowestFirst(a, b Limit) int {
 }
 
 // Limit returns the lowest of the learners' limits, or the zero value if there is none.
-func (q *quota) Limit() Limit {
+func (q *learnerLimits) Limit() Limit {
 	if len(q.limits) == 0 {
 		return Limit{}
 	}
@@ -75,9 +75,9 @@ func (q *quota) Limit() Limit {
 }
 
 // Full reports whether the state machine refuses commands that store something.
-func (q *quota) Full() bool { return q.full }
+func (q *learnerLimits) Full() bool { return q.full }
 
-func (q *quota) limitOf(learner paxos.NodeID) Limit {
+func (q *learnerLimits) limitOf(learner paxos.NodeID) Limit {
 	for _, l := range q.limits {
 		if l.Learner == learner {
 			return l
@@ -88,11 +88,11 @@ func (q *quota) limitOf(learner paxos.NodeID) Limit {
 
 // compacts reports whether history is compacted to make room for writes. If one learner asks for that, all learners
 // compact.
-func (q *quota) compacts() bool {
+func (q *learnerLimits) compacts() bool {
 	return slices.ContainsFunc(q.limits, func(l Limit) bool { return l.Compacts })
 }
 
-func (q *quota) dropLimits(drop func(Limit) bool) {
+func (q *learnerLimits) dropLimits(drop func(Limit) bool) {
 	q.limits = slices.DeleteFunc(slices.Clone(q.limits), drop)
 }
 
@@ -134,13 +134,13 @@ func (m *Machine) setLimit(at paxos.Outcome, l Limit) {
 	}
 }
 
-// isFullFailure reports whether an encoded result says that the state is full.
-func isFullFailure(encoded []byte) bool {
+// lacksRoom reports whether an encoded result says that the state or a quota has no room for the command now.
+func lacksRoom(encoded []byte) bool {
 	if !HasFailure(encoded) {
 		return false
 	}
 	result, err := DecodeResult(encoded)
-	return err == nil && result.Failure.Code == FailFull
+	return err == nil && slices.Contains([]string{FailFull, FailQuota, FailSlowed}, result.Failure.Code)
 }
 
 // storesData reports whether a command that is not a transaction makes the state larger.

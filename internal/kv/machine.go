@@ -42,9 +42,10 @@ type Machine struct {
 	buffer     []byte
 	results    []byte // of a bundle
 	responses  plainResponses
-	hasCompact bool         // the slot has a Compact
-	burnt      *rsm.KeyNote // the idempotency key that the current command burns
-	trailEnd   uint32       // the end of the history (changes.end) when the slot began
+	charges    []quotaCharge // of the current command
+	hasCompact bool          // the slot has a Compact
+	burnt      *rsm.KeyNote  // the idempotency key that the current command burns
+	trailEnd   uint32        // the end of the history (changes.end) when the slot began
 
 	hasMoveValues bool // the slot has a MoveValues
 	storedBefore  int  // storedBytes when the slot began
@@ -197,6 +198,7 @@ func (m *Machine) executeOnce(at paxos.Outcome, key string, body []byte, o *oper
 		return at
 	}
 	if key != "" {
+		key = m.recordedKey(m.caller, key)
 		if first, known := m.log.Repeat(key, body, at); known {
 			// Another user must not even learn whether the bodies differ.
 			recorded, _ := m.state.Outcome(key) // first lacks the owner if the bodies differ
@@ -221,7 +223,7 @@ func (m *Machine) executeOnce(at paxos.Outcome, key string, body []byte, o *oper
 	default:
 		at.Result = m.execute(at, o.other)
 	}
-	if key != "" && isFullFailure(at.Result) {
+	if key != "" && lacksRoom(at.Result) {
 		key = "" // the command may be retried with its key when there is room
 	}
 	at.Result = m.withOwner(at.Result)
@@ -243,20 +245,7 @@ func (m *Machine) failedResult(fail *Failure) []byte {
 func (m *Machine) execute(at paxos.Outcome, o any) []byte {
 	switch o := o.(type) {
 	case burnKey:
-		var burnt *rsm.KeyNote
-		outcome, known := m.Outcome(string(o))
-		if !known {
-			if fail := m.checkKeyCapacity(string(o)); fail != nil {
-				return EncodeResult(Result{Revision: m.revision, Failure: fail})
-			}
-			outcome = paxos.Outcome{Verdict: paxos.Burnt, Slot: at.Slot, Position: at.Position}
-			burnt = &rsm.KeyNote{Key: string(o), Outcome: outcome}
-		}
-		if fail := m.caller.mayReadOutcome(outcome); fail != nil {
-			return EncodeResult(Result{Revision: m.revision, Failure: fail})
-		}
-		m.burnt = burnt
-		return paxos.AppendOutcome(nil, m.caller.filterOutcome(outcome))
+		return m.burnKey(at, string(o))
 	case burn:
 		name := paxos.CommandName(o)
 		if name.Session == at.Session && name.Sequence == at.Sequence {
@@ -267,12 +256,13 @@ func (m *Machine) execute(at paxos.Outcome, o any) []byte {
 	res := m.perform(at, o)
 	switch o.(type) {
 	case Txn, Flat:
+	case Revoke, Expire:
+		res.Succeeded = res.Failure == nil
+		return m.encodeResult(m.endCommand(res, false))
 	default:
 		res.Succeeded = res.Failure == nil
 	}
-	m.endRevision()
-	res.Revision = m.revision
-	return m.encodeResult(res)
+	return m.encodeResult(m.endCommand(res, true))
 }
 
 // perform dispatches a decoded command to the code for its type.
@@ -290,7 +280,7 @@ func (m *Machine) perform(at paxos.Outcome, o any) Result {
 	case Renew:
 		return m.renew(o)
 	case Grant:
-		return leaseResult(m.grant(o.ID, o.TTL, byGrant))
+		return leaseResult(m.grantToCaller(o))
 	case KeepAlive:
 		return leaseResult(m.keepAlive(o.ID))
 	case Revoke:
@@ -316,6 +306,10 @@ func (m *Machine) perform(at paxos.Outcome, o any) Result {
 		m.setLimit(at, o)
 	case Skip:
 		return Result{Failure: m.skip(o)}
+	case Quota:
+		return Result{Failure: m.setQuota(o)}
+	case RemoveQuota:
+		return Result{Failure: m.removeQuota(o.Prefix)}
 	case MoveValues:
 		m.hasMoveValues = m.hasMoveValues || at.Session == 0
 	case Acquire:

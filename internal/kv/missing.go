@@ -122,6 +122,7 @@ func (v *View) WithoutKeys(keys []string) *View {
 	next.revision++ // compacting keeps the changes of the compacted revision itself, so go one revision further
 	next.compacted = next.revision
 	next.sweep(unlimited)
+	next.recountQuotas()
 	return next.freeze()
 }
 

@@ -119,7 +119,7 @@ func (v *View) separateValues() {
 	old := v.store
 	v.store = newStore()
 	v.revision, v.compacted, v.gaps, v.onDisk = old.revision, old.compacted, old.gaps, true
-	v.leases, v.due, v.lastLease = old.leases, old.due, old.lastLease
+	v.leases, v.due, v.lastLease, v.quotaTable = old.leases, old.due, old.lastLease, old.quotaTable
 	builder, unchecked := &loader{View: v, changeRecords: trees.Of(old.keys).Len() + old.oldChanges}, &codec.Reader{}
 	for source := range old.eachChange {
 		c := keyOnly(strings.Clone(source.key())).withValue(source.Value(), source.knownItems())

@@ -271,6 +271,11 @@ const (
 	FailNotHeld      = "not-held"         // no key with that token, or it is not the first
 	FailNotAQueue    = "not-a-queue"      // an invalid name, or a foreign key in the queue
 
+	FailQuota         = "quota-exceeded" // the command would take a prefix beyond its Quota
+	FailSlowed        = "slowed"         // a prefix adds history too fast; see Result.Pause
+	FailNoQuota       = "no-quota"
+	FailQuotaConflict = "quota-conflict" // a new quota overlaps another one, or has its label
+
 	FailUnauthenticated = "unauthenticated"   // the user has no valid login
 	FailDenied          = "permission-denied" // the user may not do that
 	FailNoUser          = "no-user"

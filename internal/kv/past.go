@@ -2,7 +2,6 @@ package kv
 
 import (
 	"math"
-	"slices"
 	"sort"
 
 	"paxos/internal/base/trees"
@@ -75,40 +74,6 @@ func (s *store) at(key string, revision Revision) *change {
 		return nil
 	}
 	return c
-}
-
-// eachChange visits all changes, ordered by key and revision. It merges two sources: the existing keys, and the
-// deletions among the marks. Each of these is the last of a chain of versions.
-func (s *store) eachChange(f func(*change) bool) {
-	var versions []*change
-	visitVersions := func(last *change) bool {
-		versions = versions[:0]
-		for c := last; c != nil; c = s.previousVersion(c) {
-			versions = append(versions, c)
-		}
-		for _, c := range slices.Backward(versions) {
-			if !f(c) {
-				return false
-			}
-		}
-		return true
-	}
-	marks := trees.Of(s.marks).Iter()
-	defer marks.Release()
-	hasMark, proceed := marks.First(), true
-	visitDeletedUpTo := func(last string, all bool) {
-		for ; hasMark && proceed && (all || marks.Item().key() <= last); hasMark = marks.Next() {
-			if marks.Item().deleted() {
-				proceed = visitVersions(marks.Item().change)
-			}
-		}
-	}
-	trees.Of(s.keys).Scan(func(p keyEntry) bool {
-		visitDeletedUpTo(p.key(), false)
-		proceed = proceed && visitVersions(p.change)
-		return proceed
-	})
-	visitDeletedUpTo("", true)
 }
 
 // eachAt visits the keys of a span as they were at a revision. It merges the existing keys with the keys that have

@@ -121,8 +121,10 @@ func (m *Machine) applyPlain(p *plainTxn) []byte {
 			a.keys[0] = c.withoutValue()
 		}
 	}
-	m.endRevision()
-	res := Result{Revision: m.revision, Succeeded: true}
+	res := m.endCommand(Result{Succeeded: true}, true)
+	if res.Failure != nil {
+		return m.encodeResult(res)
+	}
 	if p.readsBack {
 		a.read[1] = Response{KVs: a.keys[:], Count: 1}
 		if p.hideKey {

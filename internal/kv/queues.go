@@ -205,11 +205,16 @@ func (v *View) release(r Release) Result {
 		return Result{Failure: failure(FailNotHeld, "nobody is in the queue of %q with token %d", r.Name, r.Token)}
 	}
 	v.remove(c)
-	if l := v.lease(c.lease); l != nil && l.origin == byAcquire && len(v.attachedTo(l.id)) == 0 {
-		v.dropLease(l)
-	}
+	v.dropUnusedQueueLease(c.lease)
 	place := placeOf(r.Name, c, ahead)
 	return Result{Place: &place}
+}
+
+// dropUnusedQueueLease ends a lease that acquire has granted, if the lease has no key.
+func (v *View) dropUnusedQueueLease(id LeaseID) {
+	if l := v.lease(id); l != nil && l.origin == byAcquire && len(v.attachedTo(id)) == 0 {
+		v.dropLease(l)
+	}
 }
 
 // proclaim changes the value of the queue's holder.

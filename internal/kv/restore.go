@@ -83,6 +83,10 @@ func (v *loader) readEnd(in *rsm.RecordReader) error {
 	if err := in.Each(v.userRecords, v.readUser); err != nil {
 		return err
 	}
+	if err := in.Each(v.quotaRecords, v.readQuota); err != nil {
+		return err
+	}
+	v.recountQuotas()
 	return in.End()
 }
 
@@ -115,7 +119,7 @@ type loader struct {
 	header    rsm.Header
 	holeFlag  int // changeHole if holes are accepted, and otherwise 0
 	// How many records of each kind there are.
-	leaseRecords, changeRecords, roleRecords, userRecords int
+	leaseRecords, changeRecords, roleRecords, userRecords, quotaRecords int
 }
 
 // loadedStep is an entry of the history with a copy of its sort key, so that sorting millions of entries avoids cache
@@ -163,7 +167,11 @@ func (v *loader) readHeader(r *codec.Reader, format byte) error {
 	}
 	v.log.SetHeader(h, r)
 	v.readLimits(r, limits)
-	v.readGaps(r)
+	if v.readGaps(r); r.Len() > 0 && h.Version >= paxos.QuotaVersion {
+		if v.quotaRecords = r.Int("count of quotas"); v.quotaRecords == 0 || v.quotaRecords > MaxQuotas {
+			r.Fail("count of quotas")
+		}
+	}
 	if v.revision == 0 || v.compacted > v.revision {
 		r.Fail("a header that contradicts itself")
 	}
@@ -171,9 +179,13 @@ func (v *loader) readHeader(r *codec.Reader, format byte) error {
 }
 
 func readLease(r *codec.Reader) *lease {
-	return &lease{id: LeaseID(r.ID("lease")), ttl: paxos.LogTime(r.Uint("time to live")),
+	l := &lease{id: LeaseID(r.ID("lease")), ttl: paxos.LogTime(r.Uint("time to live")),
 		due: paxos.LogTime(r.Uint("due time")), renewal: r.Uint("renewal"),
 		origin: leaseOrigin(r.Enum(int(byPut), "origin"))}
+	if r.Len() > 0 {
+		l.owner = new(r.String("owner"))
+	}
+	return l
 }
 
 func (v *loader) readLease(r *codec.Reader) {
@@ -182,6 +194,9 @@ func (v *loader) readLease(r *codec.Reader) {
 	if l.id == 0 || last != nil && last.id >= l.id {
 		r.Fail("leases are not in order")
 		return
+	}
+	if l.owner != nil && (v.Version() < paxos.QuotaVersion || *l.owner == "") {
+		r.Fail("the owner of a lease")
 	}
 	v.setLease(l)
 }

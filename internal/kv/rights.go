@@ -95,12 +95,15 @@ func (c caller) hasAccess(access Access, s Span) bool {
 
 // mayUseLease returns nil if the caller may renew or revoke a lease, or attach a key to it. That needs the right to
 // write all of the lease's keys. It checks one key in each span of the caller's rights, and then skips to the end of
-// that span, so a lease with many keys does not slow down its puts. It checks annotations one by one.
+// that span, so a lease with many keys does not slow down its puts. It checks annotations one by one. A lease
+// without keys is for its owner.
 func (c caller) mayUseLease(v *View, id LeaseID) *Failure {
 	c.flat = true // a lease is used through any API, though only front ends write its annotations
 	for at := ""; id != 0 && at != "\x00"; {
 		key, attached := v.firstAttached(id, at)
-		if !attached {
+		if !attached && at == "" {
+			return c.checkOwner(v.lease(id))
+		} else if !attached {
 			break
 		}
 		var allowed bool
@@ -115,6 +118,14 @@ func (c caller) mayUseLease(v *View, id LeaseID) *Failure {
 		}
 	}
 	return nil
+}
+
+// checkOwner returns a failure if a lease belongs to another user. l may be nil.
+func (c caller) checkOwner(l *lease) *Failure {
+	if l == nil || l.owner == nil || *l.owner == c.name {
+		return nil
+	}
+	return failure(FailDenied, "lease %016x has no keys, and user %q did not grant it", uint64(l.id), c.name)
 }
 
 // checkAccess returns nil if the caller may access a span, and otherwise the failure. A caller whose roles are nil may

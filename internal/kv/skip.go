@@ -118,17 +118,13 @@ func (s *store) dropCompactedGaps() {
 	}
 }
 
-// append appends the encoded list to b, or nothing if the list is empty.
 func (list gaps) append(b []byte) []byte {
-	if len(list) == 0 {
-		return b
-	}
 	return codec.PutList(b, list, func(b []byte, g gap) []byte {
 		return codec.PutList(codec.PutUint(codec.PutUint(b, g.from), g.to), g.spans, putSpan)
 	})
 }
 
-// readGaps is the inverse of gaps.append, at the end of a snapshot's header.
+// readGaps is the inverse of gaps.append. A snapshot's header leaves an empty list out, unless more follows.
 func (v *View) readGaps(r *codec.Reader) {
 	if r.Len() == 0 || v.Version() < paxos.UndoVersion {
 		return
@@ -142,7 +138,7 @@ func (v *View) readGaps(r *codec.Reader) {
 		last = g.to
 		return g
 	})
-	if len(v.gaps) == 0 {
+	if len(v.gaps) == 0 && r.Len() == 0 {
 		r.Fail("an empty list of gaps")
 	}
 }

@@ -11,13 +11,14 @@ import (
 
 // The binary form of a state is magic bytes, followed by records (see rsm.RecordWriter). It omits what can be computed.
 //
-//	| "kv" | format | header | leases… | changes… | sessions, idempotency keys | roles… | users… |
+//	| "kv" | format | header | leases… | changes… | sessions, idempotency keys | roles… | users… | quotas… |
 //
 // The header counts the other records. The third byte is the number of the format. A cluster of the first version
 // writes format 3, which has no roles and no users. Later versions write format 4, whose header begins with the cluster
 // version and the users' settings, and ends with the members. From paxos.LimitVersion on, the learners' size limits may
-// follow the members, and from paxos.UndoVersion on, the revisions that imports skipped (skip.go). Format 5 has the
-// records of format 4, and says that the values are kept on disk.
+// follow the members, and from paxos.UndoVersion on, the revisions that imports skipped (skip.go) and the number of
+// quotas. From paxos.QuotaVersion on, a lease may end with its owner. Format 5 has the records of format 4, and says
+// that the values are kept on disk.
 const (
 	snapshotMagic = "kv"
 	magicBytes    = len(snapshotMagic) + 1
@@ -62,7 +63,10 @@ func (v *View) write(w io.Writer, writeChanges func(*rsm.RecordWriter) error) (i
 	out.Write(v.appendHeader(out.Buffer()))
 	trees.Of(v.leases).Scan(func(l *lease) bool {
 		b := codec.PutUint(codec.PutUint(codec.PutUint(codec.PutID(out.Buffer(), l.id), l.ttl), l.due), l.renewal)
-		return out.Write(append(b, byte(l.origin)))
+		if b = append(b, byte(l.origin)); l.owner != nil {
+			b = codec.PutBytes(b, *l.owner)
+		}
+		return out.Write(b)
 	})
 	if err := writeChanges(out); err != nil {
 		written, _ := out.Flush()
@@ -72,6 +76,7 @@ func (v *View) write(w io.Writer, writeChanges func(*rsm.RecordWriter) error) (i
 	if v.format() > firstFormat {
 		v.users.write(out)
 	}
+	v.writeQuotas(out)
 	return out.Flush()
 }
 
@@ -90,7 +95,13 @@ func (v *View) appendHeader(b []byte) []byte {
 	for _, n := range []int{len(v.limits), leases, changes, h.Sessions, h.Notes, h.Keys} {
 		b = codec.PutUint(b, n)
 	}
-	return v.gaps.append(v.appendLimits(h.AppendLists(b)))
+	if b = v.appendLimits(h.AppendLists(b)); len(v.gaps) > 0 || v.HasQuotas() {
+		b = v.gaps.append(b)
+	}
+	if v.HasQuotas() {
+		b = codec.PutUint(b, len(v.quotas))
+	}
+	return b
 }
 
 func (v *View) writeHistory(w *rsm.RecordWriter, withHoles bool) (failure error) {

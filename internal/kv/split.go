@@ -15,7 +15,7 @@ import (
 // The remainder is encoded like a state (snapshot.go). But where a state has the history of all keys, the remainder has
 // only the current value of each hidden key:
 //
-//	| "kv" | format | header | leases… | hidden keys… | empty record | sessions, idempotency keys | roles… | users… |
+//	| "kv" | format | header | leases… | hidden keys… | empty record | the rest of the state |
 //
 // ResumeImport joins the two again. Only the history is lost.
 
@@ -46,6 +46,7 @@ func Split(state io.Reader, to Exporter, remainder io.Writer) (Revision, *Users,
 	s.copy(v.header.Sessions+v.header.Notes+v.header.Keys, func(r *codec.Reader) { r.Rest() })
 	s.copy(v.roleRecords, v.readRole)
 	s.copy(v.userRecords, v.readUser)
+	s.copy(v.quotaRecords, v.readQuota)
 	if s.err != nil {
 		return 0, nil, s.err
 	}

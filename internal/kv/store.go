@@ -17,6 +17,7 @@ type store struct {
 	marks   trees.Tree[markEntry] // indexes some old changes; reads of old revisions start there (past.go)
 
 	leaseTable
+	quotaTable
 
 	values     int   // how many keys belong to the append-only log of values (values.go)
 	keyUsage   usage // of the changes in keys
@@ -42,6 +43,7 @@ func newTree[T any](compare func(a, b T) int) trees.Tree[T] {
 
 // freeze returns a copy that later changes of the store do not affect.
 func (s *store) freeze() store {
+	s.quotaTable.isShared = true
 	f := *s
 	f.keys, f.marks, f.changes = trees.Copy(s.keys), trees.Copy(s.marks), s.changes.freeze()
 	f.leaseTable = s.leaseTable.freeze()
@@ -158,6 +160,9 @@ func (s *store) sweep(n int) {
 		first := s.changes.at(s.changes.first + uint32(swept))
 		if first.mod >= s.compacted {
 			break
+		}
+		if s.HasQuotas() {
+			s.unchargeHistory(first)
 		}
 		if first.old != nil {
 			s.removeFromHistory(first.old)

@@ -50,7 +50,7 @@ func (v *View) successorAt(revision Revision, now uint64) *View {
 	next.log.BeginNewCluster(now)
 	next.revision, next.compacted = revision, revision
 	next.lastLease = rsm.SkipTo(next.lastLease, now)
-	next.quota = quota{}
+	next.learnerLimits = learnerLimits{}
 	next.sweep(math.MaxInt)
 	return next.freeze()
 }

@@ -122,7 +122,7 @@ func (u UserView) Place(q Queue, name string, token Revision) ([]Place, *Failure
 // Outcome returns the outcome of the command with an idempotency key. Only Root and the command's own user may read a
 // result.
 func (u UserView) Outcome(key string) (o paxos.Outcome, known bool, fail *Failure) {
-	o, known = u.view.Outcome(key)
+	o, known = u.view.Outcome(u.view.recordedKey(u.caller, key))
 	return u.checkOutcome(o, known)
 }
 

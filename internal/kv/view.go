@@ -14,7 +14,7 @@ import (
 type View struct {
 	log rsm.State // sessions, members, version and log time
 	store
-	quota
+	learnerLimits
 	users   *Users
 	authors authors
 }

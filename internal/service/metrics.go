@@ -16,12 +16,19 @@ func (n *storeNode) addMetrics() {
 		n.addStateMetrics(n.LoopMetrics)
 		set.Gauge("paxos_watchers", watchersHelp, n.countWatches)
 		n.addBudgetMetrics()
+		n.addSlowMetric()
 	case paxos.ClientRole:
 		n.served = set.OpenCounts("paxos_reads_served_total",
 			"Reads that were passed on, by the learner that answered.", "learner", s.Learners...)
 		set.Gauge("paxos_watchers", watchersHelp, n.countWatches)
 		n.addBudgetMetrics()
+		n.addSlowMetric()
 	}
+}
+
+func (n *storeNode) addSlowMetric() {
+	n.Metrics.Counter("paxos_slow_requests_total", "Requests that took at least --slow-request.",
+		func() float64 { return float64(n.Shared.Slow.Count()) })
 }
 
 const watchersHelp = "Watches, and waits for locks and elections, that are open at this node. Its memory limits them."
@@ -42,7 +49,8 @@ func (n *storeNode) addStateMetrics(g *metrics.Group) {
 	g.Gauge("paxos_state_full", "1 while the state lacks memory or disk, and writes are refused.",
 		func() float64 { return metrics.Bool(m.limit.isFull()) })
 	g.Gauge("paxos_history_bytes",
-		"Bytes of the state that compaction can free.", func() float64 { return float64(sizes.HistoryBytes) })
+		"Bytes that compaction can free, in memory and on disk.", func() float64 { return float64(m.HistoryBytes()) })
+	addQuotaMetrics(g, m.Machine)
 	g.Gauge("paxos_state_used_ratio", "The state against its limit, in memory or on disk.", func() float64 {
 		if r := m.TightestRoom(); r.Limit > 0 {
 			return float64(r.Used) / float64(r.Limit)

@@ -3,19 +3,11 @@ package service
 import (
 	"cmp"
 	"fmt"
-	"math"
 	"sync/atomic"
 
 	"github.com/sirupsen/logrus"
 
 	"paxos/internal/kv"
-)
-
-// These bound the history, the old revisions of the keys. They are shares of the state's limit, in percent.
-const (
-	maxHistoryPercent = 50
-	minHistoryPercent = 2
-	fillPercent       = 90 // history may fill the state up to this share
 )
 
 // While its disk is low on space, a learner limits the history to 1/lowDiskHistoryDivisor of its reserve, the space on
@@ -59,27 +51,18 @@ func (l *stateLimit) inForce(machine *kv.Machine) kv.Limit {
 // compact manually.
 func (l *stateLimit) history(machine *kv.Machine, wanted kv.History) kv.History {
 	sizes, disk := machine.Sizes(), machine.DiskRoom()
-	limit := historyWithin(l.inForce(machine).Bytes, max(sizes.ChargedBytes, sizes.StateBytes)-sizes.HistoryBytes)
+	limit := kv.HistoryWithin(l.inForce(machine).Bytes, max(sizes.ChargedBytes, sizes.StateBytes)-sizes.HistoryBytes)
 	if machine.OnDisk() {
 		// wanted.Bytes also counts the history's values, which are on disk and take no memory. So scale the limit on
 		// memory by the present ratio of the history with values to the history without them.
 		withValues := float64(limit) * float64(machine.HistoryBytes()+1) / float64(sizes.HistoryBytes+1)
-		limit = int(min(withValues, float64(historyWithin(disk.Limit, disk.Used-disk.History))))
+		limit = int(min(withValues, float64(kv.HistoryWithin(disk.Limit, disk.Used-disk.History))))
 	}
 	if l.shortage != "" {
 		limit = min(limit, 1+l.reserve/lowDiskHistoryDivisor)
 	}
-	wanted.Bytes = min(wanted.Bytes, limit)
+	wanted.Bytes, wanted.Room = min(wanted.Bytes, limit), limit
 	return wanted
-}
-
-// historyWithin returns how many bytes of limit the history may take, if other data takes others bytes.
-func historyWithin(limit, others int) int {
-	percent := limit / 100
-	if percent == 0 {
-		return math.MaxInt / 2 // no bound; MaxInt would overflow as a float64
-	}
-	return min(maxHistoryPercent*percent, max(fillPercent*percent-others, minHistoryPercent*percent))
 }
 
 // update records whether the state is full, and reports whether the leader has to refuse writes. It must be called in

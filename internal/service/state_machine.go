@@ -19,11 +19,13 @@ import (
 // node.Machine, the interface of state machines.
 type storeMachine struct {
 	*kv.Machine
-	disk    *node.LearnerDisk // the learner's data directory
-	packs   *packs.Shelf      // manages the files of values
-	log     *logrus.Entry
-	history kv.History // how much history to keep
-	values  string     // --values: whether to keep the values in memory or on disk
+	disk        *node.LearnerDisk // the learner's data directory
+	packs       *packs.Shelf      // manages the files of values
+	log         *logrus.Entry
+	history     kv.History // how much history to keep
+	quotaAlerts quotaAlerts
+	lastMinute  lastMinute // the history that quotas protect
+	values      string     // --values: whether to keep the values in memory or on disk
 	// limit tracks the size of the state against its limits. rights is the file that records the newest applied
 	// revision of the users.
 	limit  stateLimit
@@ -75,7 +77,12 @@ func (m *storeMachine) Full() bool {
 // Chores returns the housekeeping commands that are due. They maintain the state, announce this learner's limit, move
 // the values to disk, and make room on a full disk.
 func (m *storeMachine) Chores(now paxos.LogTime) [][]byte {
-	bodies := m.Machine.Chores(now, m.limit.history(m.Machine, m.history))
+	m.quotaAlerts.update(m.Machine)
+	keep := m.limit.history(m.Machine, m.history)
+	if recent := m.lastMinute.observe(now, m.Revision()); m.HasQuotas() {
+		keep.Recent = recent
+	}
+	bodies := m.Machine.Chores(now, keep)
 	if limit := m.Announce(m.limit.own); limit != nil {
 		bodies = append(bodies, limit)
 	}

@@ -22,6 +22,7 @@ import (
 	"paxos/internal/store/flat"
 	"paxos/internal/store/learners"
 	"paxos/internal/store/logins"
+	"paxos/internal/store/slowlog"
 	"paxos/internal/store/storeconfig"
 	"paxos/paxos"
 )
@@ -59,6 +60,7 @@ func (p *process) Start(built assembly.Node) (assembly.Service, error) {
 	s := p.settingsOf(built.Settings.Role)
 	n := &storeNode{Node: built, Settings: s, process: p}
 	n.Shared = &store.Node{Node: built.Node, Settings: s, Cluster: n.cluster, Version: n.Hub.Version, Tokens: n.tokens}
+	n.Shared.Slow = slowlog.New(s.ID, s.SlowRequest, n.Log)
 	n.stateMachine, _ = built.Machine.(*storeMachine)
 	if s.AuditLog != "" {
 		out, err := openAuditLog(s)
@@ -159,6 +161,7 @@ func (n *storeNode) addHealth(h *api.Health) {
 			h.Disk.Volume = *volume
 		}
 		limit := &n.stateMachine.limit
+		h.Quotas = n.stateMachine.quotaAlerts.get()
 		// StateFull says why the state is over its limit, or is "".
 		h.Disk.State, h.Disk.StateFull = paxos.Number(limit.stored.Load()), limit.why()
 		h.Limits.StateBytes, h.Limits.UsedBytes = paxos.Number(limit.limitBytes.Load()), paxos.Number(limit.used.Load())

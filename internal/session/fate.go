@@ -63,7 +63,9 @@ func (s *Session) settle(sequence paxos.Sequence, p *pendingCommand, answer paxo
 	if p.user == "" {
 		s.keepOutcome(sequence) // a user who did not wait may ask for it later
 	} else {
-		answer.Name = p.command.Name()
+		if answer.Name = p.command.Name(); p.chosenAt != 0 {
+			answer.LearnerTicks = max(s.tick-p.chosenAt-1, 0) // the first tick may have come at once
+		}
 		s.send(p.user, answer)
 	}
 	s.recycle(p)

@@ -1,6 +1,7 @@
 package session
 
 import (
+	"cmp"
 	"slices"
 
 	"paxos/paxos"
@@ -74,7 +75,7 @@ func (s *Session) isInFlight(p *pendingCommand) bool {
 func (s *Session) recordSlots(placed []paxos.Placed) {
 	for _, at := range placed {
 		if p := s.pending[at.Sequence]; p != nil && p.command.Session == at.Session {
-			if p.slot = at.Slot; p.untilChosen {
+			if p.slot, p.chosenAt = at.Slot, cmp.Or(p.chosenAt, s.tick); p.untilChosen {
 				s.settle(at.Sequence, p, paxos.Settled{Fate: paxos.FatePending})
 			}
 		}

@@ -111,6 +111,7 @@ type pendingCommand struct {
 	proposer    paxos.NodeID  // where it was last sent; "" after a refusal
 	request     paxos.Request // the receiver and the tick of the last send
 	slot        paxos.Slot    // the slot in which the copy of the last send was chosen, or 0
+	chosenAt    int           // the tick at which the session first heard that the command is chosen, or 0
 	lastAttempt paxos.Number
 	copies      int // sends since the last refusal other than Overloaded
 	firstSent   int // the tick of the first of those sends

@@ -5,6 +5,8 @@ import (
 	"errors"
 	"slices"
 	"sort"
+	"strings"
+	"time"
 
 	"github.com/anishathalye/porcupine"
 
@@ -42,6 +44,9 @@ func (o *observedMachine) Apply(e paxos.Entry) ([]paxos.Outcome, error) {
 	w.judge.Applied(o.p.host.id, o.p.number, e, outcomes)
 	w.leases.checkConfirmations(w, o, &e, outcomes)
 	w.leases.checkEntry(w, o, &e, outcomes)
+	if w.scenario.Quotas {
+		w.checkQuotas(o, e.Slot)
+	}
 	for i := range e.Value.Commands {
 		c := &e.Value.Commands[i]
 		if calls := w.bundles[string(c.Body)]; calls == nil {
@@ -131,6 +136,36 @@ func (w *World) checkFresh(c *call, p *process) {
 	if n > 0 && p.machine.Applied() <= w.acked[n-1].slot {
 		w.object("stale-read", p.host.id, w.acked[n-1].slot, "a linearizable read sees the state below slot %d, and slot %d was acknowledged before it was asked for",
 			p.machine.Applied(), w.acked[n-1].slot)
+	}
+}
+
+// checkAge checks the state that answers a bounded read. The state must contain every write that was acknowledged
+// longer ago than the read allows. It must also contain every write that was acknowledged before since, the time from
+// which the learner computes the age. Both times are on the learner's clock.
+func (w *World) checkAge(c *call, p *process, since int64) {
+	since = max(since, c.askedAt-c.maxAge)
+	n := sort.Search(len(w.acked), func(i int) bool { return p.clockAt(w.acked[i].at) >= since })
+	if n > 0 && p.machine.Applied() <= w.acked[n-1].slot {
+		w.object("age", p.host.id, w.acked[n-1].slot, "a bounded read sees the state below slot %d, and slot %d was acknowledged %v before the age that it promises",
+			p.machine.Applied(), w.acked[n-1].slot, time.Duration(since-p.clockAt(w.acked[n-1].at)))
+	}
+}
+
+// checkQuotas checks that each quota has counted the changes that a learner's state holds.
+func (w *World) checkQuotas(o *observedMachine, slot paxos.Slot) {
+	m := o.kvMachine()
+	for q := range m.Quotas() {
+		bytes := 0
+		for c := range m.Changes() {
+			if strings.HasPrefix(c.Head().Key, q.Prefix) {
+				bytes += c.Len() + kv.KeyOverhead
+			}
+		}
+		found, _ := m.Range(kv.Range{Span: kv.Prefix(q.Prefix), CountOnly: true})
+		if u := q.Usage; u.Keys != found.Count || u.Bytes+u.History != bytes {
+			w.object("quota", o.p.host.id, slot, "the quota of %q counts %+v, and the state has %d keys and %d bytes",
+				q.Prefix, u, found.Count, bytes)
+		}
 	}
 }
 

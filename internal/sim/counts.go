@@ -72,6 +72,8 @@ type Counts struct {
 	DamagedPacks  int64 // times that a learner found a pack damaged
 	DamagedValues int64 // times that a learner asked the others for a value that it could not read
 
+	QuotaCalls int64 // calls that set or remove a quota, or run into one
+
 	// These occur only with machines.
 
 	OldVolumes      int64 // machines whose disks were replaced by old copies
@@ -120,6 +122,7 @@ func (c *Counts) Add(o Counts) {
 		{&c.SeedsWithFixedMembers, o.SeedsWithFixedMembers},
 		{&c.ClustersRecovered, o.ClustersRecovered},
 		{&c.SeedsWithMachines, o.SeedsWithMachines},
+		{&c.QuotaCalls, o.QuotaCalls},
 		{&c.OldVolumes, o.OldVolumes},
 		{&c.ConditionalPuts, o.ConditionalPuts},
 		{&c.TicksPostponed, o.TicksPostponed},

@@ -15,6 +15,7 @@
 // Clusters start at the newest cluster version (paxos.Reads), and so use every feature of the protocol. A tenth of them
 // start one version earlier instead, and are upgraded during the first phase. Independently, half of the worlds have
 // machines, and half have packs. The members change in two of three worlds without machines.
+// A sixth of the worlds have quotas.
 //
 // In a world of machines (DrawMachines) the four nodes of a machine crash, pause, are cut off and lose their disks
 // together, and the core is a quorum of whole machines. Some of these worlds end with an old volume that is put back.
@@ -57,6 +58,7 @@
 //   - once: an idempotency key that takes effect in two places
 //   - panic: a panic of the code under test
 //   - preempted: a leader that goes on after it was told of a higher promise
+//   - quota: a quota whose usage differs from a walk of the learner's changes
 //   - ready: a candidate in a configuration that has not begun, to which too few of
 //     the new disks, or of the old disks, have answered
 //   - renewal: a lease that is not renewed although nothing has ended it; its due

@@ -27,6 +27,7 @@ func DrawProgram(seed uint64, p *Program) Scenario {
 	s := variant{layout: wholeMachines, hasUpgrade: variantOf(seed).hasUpgrade}.draw(seed)
 	s.Program, s.Restored, s.Members.Recovered, s.OldVolume = p, false, false, false
 	s.SnapshotSlots, s.Think, s.DiskLimit = min(s.SnapshotSlots, 15), min(s.Think, 250_000), 0
+	s.Quotas = false
 	s.ChunkBytes = 8000 // a custom state may be large
 	return s
 }

@@ -69,6 +69,8 @@ type Scenario struct {
 	UpgradeAt int64 `json:"upgrade_at,omitempty"`
 	// Packs, unless nil, moves the values to disk.
 	Packs *Packs `json:"packs,omitempty"`
+	// Quotas makes the users set quotas, and run into them.
+	Quotas bool `json:"quotas,omitempty"`
 	// Safety is the length of the first phase, in which faults occur and only safety is checked. Healing is the time
 	// limit of the second phase, in which a quorum is repaired and must make progress. It is in election timeouts. If
 	// Healing is 0, the run ends after the first phase.
@@ -205,4 +207,12 @@ func Parse(text []byte) (s Scenario, err error) {
 		return s, fmt.Errorf("this is not a scenario: %w", err)
 	}
 	return s, nil
+}
+
+// drawMaxAge enables bounded reads in half of the scenarios. It has its own random source, so that it does not change
+// the seed's other choices.
+func (s *Scenario) drawMaxAge() {
+	if d := rand.New(rand.NewPCG(s.Seed, 0xa9e)); d.IntN(2) == 0 {
+		s.MaxAge = int64(oneOf(d, 100, 1000, 10_000)) * 1000
+	}
 }

@@ -25,72 +25,8 @@ type user struct {
 	reader      bool     // it only reads
 }
 
-// call is one operation of a user, with all that the checkers need to know about it.
-type call struct {
-	user         int
-	number       int
-	kind         callKind
-	key          string // of the store
-	value        string // the value written or read
-	old          string // the value that a swap expects
-	body         []byte
-	begun        int64
-	ended        int64 // 0 while the outcome is unknown
-	status       callStatus
-	swapped      bool // a swap took effect
-	tries        int
-	maxAge       int64      // of a bounded read, 0: it is linearizable
-	askedAt      int64      // when a read was requested, on the learner's clock
-	lease        kv.LeaseID // the lease that the call keeps alive
-	server       *process
-	deadline     int64       // when the user gives up the current try
-	applied      bool        // set once any learner has applied the call
-	keyCancelled bool        // its idempotency key was burnt first
-	bundled      bool        // the last try was the second command of a bundle
-	position     logPosition // where the call took effect
-	conditional  bool        // a swap in a bundle; it has no idempotency key there, so it is tried only once
-}
-
-type callKind uint8
-
-const (
-	put callKind = iota
-	swap
-	remove
-	read
-	appendTo
-	grant
-	keepAlive
-	cancelThenAppend
-	programCommand // a command of a Program
-	callKinds
-)
-
-type callStatus uint8
-
-const (
-	pending callStatus = iota // no outcome is known; at the end of a run it stays unknown
-	done
-	notApplied
-)
-
 // id returns the user's name in the trace.
 func (u *user) id() paxos.NodeID { return paxos.NodeID(fmt.Sprint("user", u.number)) }
-
-// String describes a call for the trace.
-func (c *call) String() string {
-	what := [callKinds]string{"puts", "swaps", "removes", "reads", "appends", "grants",
-		"keeps alive", "burns, then appends", "proposes"}[c.kind]
-	switch c.kind {
-	case put:
-		what += fmt.Sprintf(" %s=%.12s", c.key, c.value)
-	case swap:
-		what += fmt.Sprintf(" %s from %.12q to %.12s", c.key, c.old, c.value)
-	case remove, read:
-		what += " " + c.key
-	}
-	return fmt.Sprintf("call %d %s", c.number, what)
-}
 
 // keyCount is the number of keys that users use.
 const keyCount = 3
@@ -136,6 +72,8 @@ func (u *user) beginCall() {
 		c.kind, c.value = remove, ""
 		c.body = kv.Encode(kv.Txn{Then: []kv.Op{{Delete: &kv.Delete{Span: kv.Span{Key: c.key}}},
 			{Put: &kv.Put{Key: "removed/" + fmt.Sprint(u.number), Value: fmt.Sprint(u.callCount)}}}})
+	case roll < 90 && w.scenario.Quotas && w.now >= w.scenario.UpgradeAt:
+		u.makeQuotaCall(c)
 	case roll < 90:
 		c.kind = appendTo
 		c.body = kv.Append(c.value)
@@ -160,14 +98,6 @@ func (u *user) makeSwap(c *call) {
 	}
 }
 
-// part returns c as a part of a bundle, which is one command that carries several.
-func (c *call) part() kv.Part {
-	if c.conditional {
-		return kv.Part{Body: c.body}
-	}
-	return kv.Part{Key: c.idempotencyKey(), Body: c.body}
-}
-
 // hasValue returns the condition that key has value. With "", the key must not exist.
 func hasValue(key, value string) kv.Compare {
 	if value == "" {
@@ -186,15 +116,6 @@ func (u *user) makeLeaseCall(c *call) {
 	c.kind = grant
 	u.lease = kv.LeaseID(1<<32 | u.number<<20 | c.number)
 	c.body = kv.Encode(kv.Grant{ID: u.lease, TTL: paxos.LogTime(1000 + u.w.rng.IntN(4000))})
-}
-
-// idempotencyKey returns a key that is unique to the call. Half of the keys look like those of a client library.
-func (c *call) idempotencyKey() string {
-	name := fmt.Sprintf("%d-%d", c.user, c.number)
-	if c.number%2 == 0 {
-		return paxos.CallKeyPrefix + name
-	}
-	return name
 }
 
 // try sends the call to a random running node. While only the core is repaired (see World.heal), it picks a core node.
@@ -233,6 +154,8 @@ func (u *user) try() {
 		c.askedAt = p.clockAt(w.now)
 		// The request stands for 8 reads: so many that a learner may ask a quorum by itself.
 		m = paxos.AskRead{At: c.askedAt, MaxAge: c.maxAge, Ticks: ticks, Reads: 8}
+	case c.kind == quotaCommand:
+		m = paxos.Submit{Body: c.body, Ticks: ticks}
 	case c.kind == cancelThenAppend && c.tries == 1:
 		m = paxos.Submit{Body: kv.BurnKey(c.idempotencyKey()), Ticks: ticks}
 	}
@@ -344,6 +267,7 @@ func (u *user) handleSettled(m paxos.Settled) {
 		m.Outcome = list[1]
 	}
 	switch {
+	case c.kind == quotaCommand:
 	case m.Fate == paxos.FateNotApplied && c.tries > 1:
 		// This try was not applied; an earlier one may have been.
 		c.deadline = w.now + second/2
