@@ -64,6 +64,9 @@ type (
 	Progress      = api.Progress
 	PutOp         = api.PutOp
 	Queue         = api.Queue
+	Quota         = api.Quota
+	QuotaUsage    = api.QuotaUsage
+	Quotas        = api.Quotas
 	RangeOp       = api.RangeOp
 	Registration  = api.Registration
 	Response      = api.Response
@@ -76,8 +79,12 @@ type (
 	Roles         = api.Roles
 	Sent          = api.Sent
 	Services      = api.Services
+	SlowRequest   = api.SlowRequest
+	SlowRequests  = api.SlowRequests
 	Txn           = api.Txn
 	TxnAnswer     = api.TxnAnswer
+	Usage         = api.Usage
+	UsageReport   = api.UsageReport
 	User          = api.User
 	Users         = api.Users
 	UsersChanged  = api.UsersChanged

@@ -108,6 +108,10 @@ func RestoreKeys(answer any) {
 			a.Events[i].KV.restoreKey()
 			a.Events[i].Prev.restoreKey()
 		}
+	case *UsageReport:
+		for i := range a.Largest {
+			restore(&a.Largest[i].Key, a.Largest[i].KeyBase64)
+		}
 	case *Problem:
 		a.Current.restoreKey()
 	case *Lease:

@@ -106,6 +106,8 @@ type Health struct {
 	// Crowded lists the process's resources that are in short supply: callers wait for them, or hold more than half of
 	// them.
 	Crowded []Share `json:"crowded,omitempty"`
+	// Quotas lists, at a learner, the fullest quotas of which at least 80 % are used.
+	Quotas []QuotaAlert `json:"quotas,omitempty"`
 	// RefusedReads is set if a client service has refused a read within the last hour, because its answer could never
 	// fit in memory.
 	RefusedReads *RefusedReads `json:"refused_reads,omitempty"`

@@ -1,8 +1,11 @@
 package store
 
 import (
+	"cmp"
 	"errors"
+	"net"
 
+	"paxos/internal/base/timing"
 	"paxos/internal/kv"
 	"paxos/internal/node/serve"
 	"paxos/internal/security/auditlog"
@@ -11,7 +14,7 @@ import (
 
 // AuditEntry begins a line of the audit log about this caller.
 func (c Caller) AuditEntry(verb string) auditlog.Entry {
-	return auditlog.Entry{Caller: c.User, Operator: c.Operator, Address: c.Address, Verb: verb}
+	return auditlog.Entry{Caller: c.User, Operator: c.Operator, Address: c.Address, Verb: verb, Trace: c.Trace}
 }
 
 // CommandEntry begins the line of the audit log about a command.
@@ -25,6 +28,23 @@ func CommandEntry(by Caller, body []byte) auditlog.Entry {
 		e.Keys = append(e.Keys, key)
 	}
 	return e
+}
+
+// ReportSlow passes a slow request to the slow log. Without keys, the line has those of the request's last command or
+// query.
+func (n *Node) ReportSlow(by Caller, s timing.Summary, frontEnd, verb string, keys ...auditlog.Key) {
+	host, _, _ := net.SplitHostPort(by.Address)
+	n.Slow.Record(cmp.Or(by.User, host), s, func() (string, auditlog.Entry) {
+		e := by.AuditEntry(verb)
+		if q, is := s.Query.(interface{ Command() []byte }); is {
+			s.Command = q.Command()
+		}
+		if e.Keys = keys; keys == nil && s.Command != nil {
+			e = CommandEntry(by, s.Command)
+			e.Verb = cmp.Or(verb, e.Verb)
+		}
+		return frontEnd, e
+	})
 }
 
 // auditReceiver records the outcome of a command, even if its caller has stopped waiting.

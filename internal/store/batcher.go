@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"paxos/internal/kv"
@@ -21,6 +22,8 @@ type Submission struct {
 	// NoWait asks for the command's name at once, instead of its outcome.
 	NoWait   bool
 	Receiver Receiver
+	// Turn, unless it is nil, gets the nanoseconds that the command waits in Store.Submit.
+	Turn *atomic.Int64
 	// bypassed is 0 unless the command was small enough to skip the queue of writes. It is then the bytes that the
 	// command counts against the limit of that bypass (see bypass.go), until it is settled.
 	bypassed int64

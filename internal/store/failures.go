@@ -1,6 +1,7 @@
 package store
 
 import (
+	"errors"
 	"strconv"
 	"strings"
 
@@ -29,6 +30,15 @@ func CompactedOf(e *serve.Error) kv.Revision {
 	return compacted
 }
 
+// overQuota marks an error with the code serve.DiskFull that concerns only one prefix.
+type overQuota struct{}
+
+// IsStoreFull reports whether a write was refused because the whole store, and not a quota, lacks room.
+func IsStoreFull(err error) bool {
+	e, ok := errors.AsType[*serve.Error](err)
+	return ok && e.Code == serve.DiskFull && e.Extra != overQuota{}
+}
+
 const nothingChanged = "nothing was changed"
 
 // hints say what to do after a failure of the state machine.
@@ -43,9 +53,14 @@ var hints = map[string]string{
 		"if its outcome is needed for at most ten minutes, with a key that begins with " + paxos.CallKeyPrefix,
 	kv.FailFull: "nothing was changed; delete keys (writes resume below 95 % of the limit, once the deletions are " +
 		"compacted), or give the learners more room",
-	kv.FailWork:   "nothing was changed; split it into smaller requests",
-	kv.FailResult: "nothing was changed; ask for less: set a limit, or read only the keys",
-	kv.FailFuture: "", kv.FailNotHeld: "",
+	kv.FailQuota: "nothing was changed; delete keys below that prefix (paxosctl usage PREFIX shows the largest), or " +
+		"ask for a larger quota",
+	kv.FailSlowed:        "nothing was changed; write less often, or ask for a larger quota",
+	kv.FailNoQuota:       "nothing was changed; paxosctl quota list shows the quotas",
+	kv.FailQuotaConflict: "nothing was changed; paxosctl quota list shows the quotas",
+	kv.FailWork:          "nothing was changed; split it into smaller requests",
+	kv.FailResult:        "nothing was changed; ask for less: set a limit, or read only the keys",
+	kv.FailFuture:        "", kv.FailNotHeld: "",
 	kv.FailUnauthenticated: "nothing was changed; log in: curl -u NAME, paxosctl login, or a certificate with the " +
 		"user's name",
 	kv.FailDenied: "nothing was changed; see paxosctl user get NAME, " +
@@ -66,6 +81,12 @@ func FailureError(f *kv.Failure) *serve.Error {
 	hint, known := hints[f.Code]
 	if !known {
 		return serve.NewError("not-done", f.Detail, nothingChanged)
+	}
+	switch f.Code { // programs know these refusals as those of a full store and of an overloaded one
+	case kv.FailQuota:
+		return &serve.Error{Code: serve.DiskFull, Detail: f.Detail, Hint: hint, Extra: overQuota{}}
+	case kv.FailSlowed:
+		return serve.NewError(serve.Overloaded, f.Detail, hint)
 	}
 	// The catalog of services stores its keys under an internal prefix. Remove that prefix from a quoted key, because
 	// rights are granted on the name without it.

@@ -7,6 +7,7 @@ import (
 	"net/url"
 	"time"
 
+	"paxos/internal/base/budget"
 	"paxos/internal/kv"
 	"paxos/internal/node/serve"
 	"paxos/paxos"
@@ -66,6 +67,7 @@ func (s *Store) Acquire(ctx context.Context, call Call, request Acquire) (PlaceR
 	if fresh, mayBeOld := s.freshnessOfResult(ctx, applied.Command); !out.Held || mayBeOld {
 		out.Place, err = s.Reads.Place(ctx, Read{Caller: call.Caller, Freshness: fresh, Timeout: time.Until(deadline)},
 			request.Queue, out.Place)
+		budget.TimingOf(ctx).Restart() // the caller has asked for this wait
 	}
 	switch {
 	case ctx.Err() != nil && !request.Stay:

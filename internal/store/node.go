@@ -8,6 +8,7 @@ import (
 	"paxos/internal/rsm"
 	"paxos/internal/security/auditlog"
 	"paxos/internal/security/tokens"
+	"paxos/internal/store/slowlog"
 	"paxos/internal/store/storeconfig"
 	"paxos/paxos"
 )
@@ -17,6 +18,7 @@ type Node struct {
 	*serve.Node
 	Settings *storeconfig.Settings // extends those of serve.Node
 	Audit    *auditlog.Log         // nil for none
+	Slow     *slowlog.Log          // nil for none
 	// Cluster returns the node's cluster, or zero. Version returns a version that the cluster has reached. Tokens
 	// returns the source of the keys with which a learner signs tokens. Any goroutine may call them.
 	Cluster func() paxos.ClusterID

@@ -86,19 +86,30 @@ func (s *Store) CheckStreamed(call Call, body []byte) (Request, error) {
 // in flight. Small requests take a bypass around it, and the others wait for room in it. Submit blocks until each
 // request has entered one of the two, or has been refused.
 func (s *Store) Submit(ctx context.Context, list []Submission) {
-	for begun := time.Now(); len(list) > 0; {
+	begun, waited := time.Now(), time.Duration(0)
+	noteTurn := func(list ...Submission) {
+		for i := 0; i < len(list) && waited > 0; i++ {
+			if list[i].Turn != nil {
+				list[i].Turn.Store(int64(waited))
+			}
+		}
+	}
+	for len(list) > 0 {
 		bypassing := 0
 		for bypassing < len(list) && s.batcher.bypass.enter(&list[bypassing]) {
 			bypassing++
 		}
 		if bypassing > 0 {
+			noteTurn(list[:bypassing]...)
 			s.batcher.submit(ctx, serve.MaxTimeout, list[:bypassing]...)
 			list = list[bypassing:]
 			continue
 		}
 		sub := list[0]
 		list, sub.Ticks = list[1:], sub.Ticks-int(time.Since(begun)/s.Settings.Tick)
-		if sub, _, ok := s.awaitWindow(ctx, sub, time.Duration(sub.Ticks)*s.Settings.Tick); ok {
+		sub, _, ok := s.awaitWindow(ctx, sub, time.Duration(sub.Ticks)*s.Settings.Tick)
+		waited = time.Since(begun)
+		if noteTurn(sub); ok {
 			s.batcher.submit(ctx, serve.MaxTimeout, sub)
 		} else {
 			sub.Receiver.Settle(new(serve.OverloadedFate), nil)

@@ -63,6 +63,7 @@ func (r *Reader) State(ctx context.Context, read Read) (kv.UserView, Source, err
 
 // state is State without the check of rights, which is left to the caller.
 func (r *Reader) state(ctx context.Context, read Read) (*kv.View, Source, error) {
+	defer budget.TimingOf(ctx).Begin().End(read.WaitsFor())
 	l, err := r.lookUp(ctx, read, nil)
 	return l.view, l.Source, err
 }
@@ -71,8 +72,9 @@ func (r *Reader) state(ctx context.Context, read Read) (*kv.View, Source, error)
 // not copy the data that they change. Like State, it returns the source even if the caller may not read the key. Before
 // it loads the value, it reserves memory in t, which may be nil.
 func (r *Reader) Key(ctx context.Context, read Read, key string, t *budget.Ticket) (KeyRead, Source, error) {
+	span := budget.TimingOf(ctx).Begin()
 	l, err := r.lookUp(ctx, read, []KeyRead{{Key: key}})
-	if err != nil {
+	if span.End(read.WaitsFor()); err != nil {
 		return KeyRead{}, Source{}, err
 	}
 	k := &l.Keys[0]

@@ -4,6 +4,7 @@ import (
 	"context"
 	"time"
 
+	"paxos/internal/base/timing"
 	"paxos/internal/kv"
 	"paxos/paxos"
 )
@@ -27,6 +28,14 @@ type Freshness struct {
 	Consistency Consistency
 	MaxAge      time.Duration // for Bounded
 	Seen        paxos.Slot    // for Session
+}
+
+// WaitsFor returns the step in which a read waits for a state that is fresh enough.
+func (f Freshness) WaitsFor() timing.Step {
+	if f.Consistency == Session || f.Consistency == Stale {
+		return timing.Learner
+	}
+	return timing.Quorum
 }
 
 // Read has the options common to all reads.

@@ -7,8 +7,11 @@ import (
 	"sync/atomic"
 	"time"
 
+	"paxos/internal/base/budget"
+	"paxos/internal/base/timing"
 	"paxos/internal/kv"
 	"paxos/internal/node/serve"
+	"paxos/internal/security/auditlog"
 	"paxos/paxos"
 )
 
@@ -21,6 +24,7 @@ type Caller struct {
 	Token       string // proves the identity to learners
 	// Unaudited keeps the caller's reads and commands out of the audit log, because a front end records the request.
 	Unaudited bool
+	Trace     *auditlog.Trace // how the caller has named the request, or nil
 }
 
 // Name returns the name under which the caller is queued for the budget: the user, or else the address.
@@ -53,6 +57,7 @@ type Store struct {
 
 	window  *window
 	batcher *batcher
+	pacer   pacer
 	waiters sync.Pool // of *commandWaiter
 	// keepAlives counts the calls of Lease that are renewing a lease.
 	keepAlives atomic.Int64
@@ -62,6 +67,7 @@ type Store struct {
 func New(n *Node, reads Reads) *Store {
 	s := &Store{Node: n, Reads: reads, IsPending: func(paxos.Sequence) bool { return false }, batcher: newBatcher(n),
 		window: newWindow(n.Budget.Shares.Session / 2), waiters: sync.Pool{New: newCommandWaiter}}
+	s.pacer.queues = map[string]*pacedQueue{}
 	s.window.noWait.store, s.batcher.bypass.maxSize = s, n.Budget.Shares.Session/8
 	return s
 }
@@ -146,9 +152,11 @@ func (w *commandWaiter) Settle(s *paxos.Settled, err error) { w.values <- result
 
 func newCommandWaiter() any { return &commandWaiter{newWaiter(result{err: context.DeadlineExceeded})} }
 
-// submit submits a command and waits for its fate. With noWait it waits only until the session has named the command
-// with a sequence number.
-func (s *Store) submit(ctx context.Context, r Request, timeout time.Duration, noWait bool) (paxos.Settled, error) {
+// submitOnce is like submit, but does not repeat the command.
+func (s *Store) submitOnce(ctx context.Context, r Request, timeout time.Duration, noWait bool) (paxos.Settled, error) {
+	times := budget.TimingOf(ctx)
+	times.SetSubject(r.Body, nil)
+	defer times.Begin().End(timing.Quorum)
 	w := s.waiters.Get().(*commandWaiter)
 	left, ok := s.start(ctx, s.submission(r, timeout, noWait, w), timeout)
 	if !ok {
@@ -163,7 +171,15 @@ func (s *Store) submit(ctx context.Context, r Request, timeout time.Duration, no
 	if err == nil {
 		err = got.err
 	}
+	if got.settled.LearnerTicks > 0 {
+		times.Add(timing.Durations{timing.Learner: s.LearnerTime(&got.settled)})
+	}
 	return got.settled, err
+}
+
+// LearnerTime returns how long a chosen command has waited for a learner to apply it.
+func (s *Store) LearnerTime(settled *paxos.Settled) time.Duration {
+	return time.Duration(settled.LearnerTicks) * s.Settings.Tick
 }
 
 // start hands a command to the loop, and returns the rest of its timeout. A command first waits for room in the window,

@@ -3,8 +3,10 @@ package store
 import (
 	"errors"
 	"fmt"
+	"sync/atomic"
 	"time"
 
+	"paxos/internal/base/budget"
 	"paxos/internal/kv"
 	"paxos/internal/node/serve"
 	"paxos/paxos"
@@ -99,3 +101,32 @@ func IsCutOff(err error) bool {
 	e, ok := errors.AsType[*serve.Error](err)
 	return ok && e.Extra == cutOffMarker{}
 }
+
+// WatchBytes is the memory that a watch or a wait for a lock needs, not counting its connection.
+const WatchBytes = 8 << 10
+
+// ErrWatches is the error for a watch or a wait for a lock that exceeds the budget.
+var ErrWatches = serve.NewError(serve.Overloaded, "too many watches and waits for locks are open here",
+	"watch or wait at another node, or let many readers share one watch of a prefix")
+
+// WatchLimit keeps a node's watches and waits for locks within its budget.
+type WatchLimit struct {
+	Budget *budget.Budget
+	open   atomic.Int64
+}
+
+// Open reserves memory for a watch or a wait, until done is called.
+func (s *WatchLimit) Open(by Caller, bytes int64) (done func(), _ error) {
+	held := &budget.Hold{Caller: by.Name()}
+	if !s.Budget.TryOpen(held, bytes) {
+		return nil, ErrWatches
+	}
+	s.open.Add(1)
+	return func() {
+		held.Release()
+		s.open.Add(-1)
+	}, nil
+}
+
+// Count returns the number of open watches and waits.
+func (s *WatchLimit) Count() int { return int(s.open.Load()) }

@@ -122,15 +122,20 @@ func (w *window) measure(c *inflightCommand, delivered bool) {
 
 func (r *Request) cost() int64 { return int64(commandBytes + len(r.Key) + len(r.Body)) }
 
-// awaitWindow waits for room in the window, and returns the command with the rest of its timeout. It gives up somewhat
-// before the timeout, because a definite refusal is better than an outcome that would probably be unknown.
+// longestWait returns how long after begun a command may wait for its turn. That ends somewhat before its timeout,
+// because a definite refusal is better than an outcome that would probably be unknown.
+func longestWait(ctx context.Context, begun time.Time, timeout time.Duration) time.Duration {
+	if deadline, has := ctx.Deadline(); has {
+		timeout = min(timeout, deadline.Sub(begun))
+	}
+	return timeout - min(timeout/2, time.Second)
+}
+
+// awaitWindow waits for room in the window, and returns the command with the rest of its timeout.
 func (s *Store) awaitWindow(ctx context.Context, sub Submission,
 	timeout time.Duration) (_ Submission, left time.Duration, ok bool) {
-	begun, maxWait := time.Now(), timeout
-	if deadline, has := ctx.Deadline(); has {
-		maxWait = min(maxWait, deadline.Sub(begun))
-	}
-	c := s.window.enter(ctx, sub, maxWait-min(maxWait/2, time.Second))
+	begun := time.Now()
+	c := s.window.enter(ctx, sub, longestWait(ctx, begun, timeout))
 	if c == nil {
 		return sub, 0, false
 	}

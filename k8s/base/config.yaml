@@ -95,5 +95,8 @@ data:
   # Who did what: "-" writes it to standard output.
   PAXOS_AUDIT_LOG: ""
 
+  # A request of a user that takes this long gets a line in the log.
+  PAXOS_SLOW_REQUEST: 500ms
+
   # Profiles at /debug/pprof/, for anybody who reaches a pod's port.
   PAXOS_PPROF: "false"

@@ -11,9 +11,10 @@ import (
 // unlisted package fails the test, so that its tier is a deliberate choice.
 var tiers = [][]string{
 	{"internal/base/codec", "internal/base/newfile", "internal/base/plaintext", "internal/base/random",
-		"internal/base/sleep", "internal/base/budget", "internal/base/trees", "internal/base/leaseid",
+		"internal/base/sleep", "internal/base/timing", "internal/base/trees", "internal/base/leaseid",
 		"internal/base/dense",
 		"internal/base/silence"},
+	{"internal/base/budget"},
 	{"paxos", "internal/base/network", "internal/base/pace"},
 	{"internal/rsm", "internal/base/human", "acceptor/internal/trial", "learner/internal/snapshots"},
 	{"proposer", "acceptor", "learner", "internal/kv", "internal/session", "internal/wire"},
@@ -45,7 +46,7 @@ var tiers = [][]string{
 	{"internal/node/assembly"},
 	{"replica"},
 	// The store and its front ends.
-	{"internal/store/storeconfig"},
+	{"internal/store/storeconfig", "internal/store/slowlog"},
 	{"internal/store", "internal/ctl/keyfile", "internal/cluster/local"},
 	{"internal/page/scene"},
 	{"internal/store/logins", "internal/store/query"},
@@ -139,7 +140,8 @@ var libraryImporters = map[string][]string{
 		"internal/frontend/rest/reads", "internal/frontend/rest/relay", "internal/store/storeio",
 		"internal/frontend/rest/streams", "internal/frontend/rest/writes", "internal/page", "internal/service",
 		"internal/frontend/rest/services", "replica/replicatest"},
-	"github.com/sirupsen/logrus": {"internal/base/logging", "internal/node/transport", "internal/node/routes",
+	"github.com/sirupsen/logrus": {"internal/store/slowlog",
+		"internal/base/logging", "internal/node/transport", "internal/node/routes",
 		"internal/node/assembly", "internal/node/httpbase", "internal/node/httpio", "internal/frontend/rest",
 		"internal/frontend/rest/reads", "internal/frontend/rest/writes", "internal/service", "replica"},
 	"github.com/prometheus/":         {"internal/base/metrics", "test/manifests"},

@@ -9,6 +9,7 @@ import (
 	"net/http"
 
 	"paxos/internal/base/plaintext"
+	"paxos/internal/base/timing"
 	"paxos/internal/kv"
 	"paxos/internal/node/serve"
 	"paxos/internal/store"
@@ -78,7 +79,18 @@ func framedListAnswer[T any](before string, list []T, after string) answer {
 
 const listChunkBytes = 16 << 10
 
-func (a *answer) write(w http.ResponseWriter) {
+// countedWriter counts the bytes of an answer.
+type countedWriter struct {
+	io.Writer
+	times *timing.Request
+}
+
+func (w countedWriter) Write(b []byte) (int, error) {
+	w.times.AddBytes(0, len(b))
+	return w.Writer.Write(b)
+}
+
+func (a *answer) write(w http.ResponseWriter, times *timing.Request) {
 	h := w.Header()
 	h.Set("X-Content-Type-Options", "nosniff")
 	if a.contentType != "" {
@@ -86,7 +98,7 @@ func (a *answer) write(w http.ResponseWriter) {
 	}
 	w.WriteHeader(a.status)
 	if a.body != nil {
-		_ = a.body(w) // fails only if the client is gone
+		_ = a.body(countedWriter{w, times}) // fails only if the client is gone
 	}
 }
 

@@ -15,11 +15,14 @@ import (
 	"sync/atomic"
 	"time"
 
+	"paxos/internal/base/budget"
 	"paxos/internal/base/metrics"
+	"paxos/internal/base/timing"
 	"paxos/internal/frontend/edge"
 	"paxos/internal/node/httpbase"
 	"paxos/internal/node/serve"
 	"paxos/internal/security/auditlog"
+	"paxos/internal/store/storehttp"
 	"paxos/paxos"
 )
 
@@ -140,7 +143,9 @@ func (s *Server) findRoute(header http.Header, r *http.Request) (_ *route, name 
 }
 
 func (s *Server) serveHTTP(w http.ResponseWriter, r *http.Request) {
-	begun := time.Now()
+	begun, times := time.Now(), &timing.Request{}
+	times.Restart()
+	budget.TicketOf(r.Context()).Timing = times
 	_ = http.NewResponseController(w).EnableFullDuplex() // so that a refusal need not wait for the body
 	body := s.NewBody(w, r)
 	defer body.Close()
@@ -159,7 +164,13 @@ func (s *Server) serveHTTP(w http.ResponseWriter, r *http.Request) {
 			w.Header()["X-Consul-ContentHash"] = []string{a.hash}
 		}
 	}
-	a.write(w)
+	span := times.Begin()
+	a.write(w, times)
+	span.End(timing.Sending)
+	if summary := times.Summary(); s.Store.Writes.Slow.IsSlow(summary.Took) && q != nil && route.auditVerb != "" {
+		e := s.auditEntry(route, q, &a)
+		s.Store.Writes.ReportSlow(q.caller, summary, "consul", e.Verb, e.Keys...)
+	}
 	blocks := q != nil && (q.query.Has("index") || q.query.Has("hash"))
 	route.metrics.Answered(a.status, time.Since(begun), blocks)
 }
@@ -170,30 +181,35 @@ func (s *Server) serve(ctx context.Context, route *route, r *request, body *edge
 	if route.auditVerb == "" { // the route is open to everybody, and needs no body
 		return route.handle(ctx, r)
 	}
-	// A connection beyond the memory budget (a surplus one) may only keep sessions and checks alive.
-	if route.auditVerb != "session-renew" && route.auditVerb != "check-update" && r.peer.IsSurplus() {
-		return a, serve.ErrConnections
-	}
 	r.caller, r.auditEntry.Verb = r.peer.Origin(), route.auditVerb
-	r.caller.Unaudited = true
+	r.caller.Unaudited, r.caller.Trace = true, storehttp.TraceOf(r.header)
 	call := s.Store.NewCall(r.caller, r.credentials)
 	for call.Next(ctx) {
+		// A connection beyond the memory budget (a surplus one) may only keep sessions and checks alive. Next may have
+		// found room for it.
+		if route.auditVerb != "session-renew" && route.auditVerb != "check-update" && r.peer.IsSurplus() {
+			return a, serve.ErrConnections
+		}
 		if r.caller, call.Err = call.By, nil; r.body == nil {
+			times := budget.TimingOf(ctx)
+			span := times.Begin()
 			r.body, call.Err = body.Read(route.bodyBytes)
+			span.End(timing.Sending)
+			times.AddBytes(len(r.body), 0)
 		}
 		if call.Err == nil {
 			a, call.Err = route.handle(ctx, r)
 		}
 	}
 	if s.Store.Writes.Audit != nil {
-		s.audit(route, r, &a, call.Err)
+		s.Store.Writes.AuditRequest(s.auditEntry(route, r, &a), call.Err)
 	}
 	return a, call.Err
 }
 
-// audit writes a request's line to the audit log. If the handler has named no keys or subject, it takes them from the
-// path: as a key on /v1/kv, and otherwise as the subject. On the routes of sessions, only a session's id counts.
-func (s *Server) audit(route *route, r *request, a *answer, err error) {
+// auditEntry begins a request's line of the audit log. If the handler has named no keys or subject, it takes them from
+// the path: as a key on /v1/kv, and otherwise as the subject. On the routes of sessions, only a session's id counts.
+func (s *Server) auditEntry(route *route, r *request, a *answer) auditlog.Entry {
 	e := r.caller.AuditEntry(r.auditEntry.Verb)
 	e.Keys, e.Subject = r.auditEntry.Keys, r.auditEntry.Subject
 	e.Reason, e.Revision = r.auditEntry.Reason, r.auditEntry.Revision
@@ -208,5 +224,5 @@ func (s *Server) audit(route *route, r *request, a *answer, err error) {
 		e.Subject == "" && route.path != "/v1/kv/*" && !strings.HasPrefix(route.auditVerb, "session"):
 		e.Subject = r.name
 	}
-	s.Store.Writes.AuditRequest(e, err)
+	return e
 }

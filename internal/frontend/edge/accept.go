@@ -21,13 +21,15 @@ type Peer struct {
 	Names   certs.Names // the names in its certificate
 	Secure  bool        // the connection uses TLS
 
-	link       *budget.Link // lets the memory budget see, and end, a stalled Conn.Write
-	connection *budget.Connection
+	// Connection is the connection's entry in the budget.
+	Connection *budget.Connection
+
+	link *budget.Link // lets the memory budget see, and end, a stalled Conn.Write
 }
 
 // IsSurplus reports whether the connection exceeds the memory budget, and so may serve only health probes and lease
 // renewals. See budget.Port.
-func (p *Peer) IsSurplus() bool { return p.connection.IsSurplus() }
+func (p *Peer) IsSurplus() bool { return p.Connection.IsSurplus() }
 
 // Network implements net.Addr.
 func (p *Peer) Network() string { return "tcp" }
@@ -98,7 +100,7 @@ func (p *Parts) Accept(ctx context.Context, l net.Listener, handle func(*Conn), 
 			return
 		}
 		peer := &Peer{Address: raw.RemoteAddr().String(), Names: c.Names, Secure: c.TLS != nil,
-			connection: c.BudgetEntry, link: &budget.Link{Cut: func() { _ = raw.Close() }}}
+			Connection: c.BudgetEntry, link: &budget.Link{Cut: func() { _ = raw.Close() }}}
 		handle(&Conn{Conn: c, Peer: peer, OnlyHTTP2: string(c.First) == preface &&
 			(c.TLS == nil || !c.TLS.OfferedHTTP1)})
 	})

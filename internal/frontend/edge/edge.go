@@ -141,6 +141,7 @@ func (p *Parts) serveWithTicket(h http.Handler, w http.ResponseWriter, r *http.R
 		w = timedStream{w, link}
 	}
 	t := p.Store.Writes.Budget.Ticket(r.Context(), peer.Address, link, BudgetWaitTimeout)
+	t.Connection = peer.Connection
 	defer t.Release()
 	h.ServeHTTP(w, r.WithContext(&t))
 }

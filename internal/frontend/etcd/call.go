@@ -16,7 +16,9 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	"paxos/internal/base/budget"
+	"paxos/internal/base/timing"
 	"paxos/internal/frontend/edge"
+	"paxos/internal/store"
 )
 
 // budgetedCall is a gRPC call that reserves its memory from the node's budget. Without it, grpc-go reads every request
@@ -33,6 +35,8 @@ type budgetedCall struct {
 	caller  string          // the connection's remote address
 	// ticket reserves the memory of large requests and answers.
 	ticket budget.Ticket
+	// timing is the ticket's Timing, unless the call is a stream that lasts as long as its caller likes.
+	timing timing.Request
 	// link reports the progress of a transfer, so that the budget can abort a stalled one.
 	link budget.Link
 	// reservation is the memory of the open call itself.
@@ -76,16 +80,49 @@ func (s *Server) openCall(ctx context.Context, m *method, stream grpc.ServerStre
 	if m.ServerStreams {
 		c.reservation.Link, bytes = c.ticket.Hold.Link, bytes+queuedBytes
 	}
-	// A surplus connection was accepted beyond the budget. It may only probe, renew leases, and log in for that.
-	mayServe := m.urgent || !peer.IsSurplus() || m.StreamName == "Authenticate"
-	c.usesConnMemory = mayServe && !m.ServerStreams && c.conn.hasCall.CompareAndSwap(false, true)
+	if c.ticket.Connection = peer.Connection; !m.ServerStreams || m.StreamName == "RangeStream" {
+		c.ticket.Timing = &c.timing
+		c.timing.Restart()
+	}
 	switch {
-	case c.usesConnMemory, mayServe && b.TryOpen(&c.reservation, bytes):
+	case c.reserve(peer, bytes), c.identify() && c.reserve(peer, bytes):
 		return c, nil
 	case m.ClientStreams:
 		return nil, asUnavailable(rpctypes.ErrGRPCRequestTooManyRequests)
 	}
 	return nil, rpctypes.ErrGRPCRequestTooManyRequests
+}
+
+// reserve reserves the memory of the open call, and reports whether it did.
+func (c *budgetedCall) reserve(peer *edge.Peer, bytes int64) bool {
+	b, m := &c.server.store.Writes.Budget, c.method
+	// A surplus connection was accepted beyond the budget. It may only probe, renew leases, and log in for that.
+	if !m.urgent && peer.IsSurplus() && m.StreamName != "Authenticate" {
+		return false
+	}
+	c.usesConnMemory = !m.ServerStreams && c.conn.hasCall.CompareAndSwap(false, true)
+	return c.usesConnMemory ||
+		b.TryFairly(peer.Connection.User(), func() bool { return b.TryOpen(&c.reservation, bytes) })
+}
+
+// identify finds the user of a connection that has none yet, and reports whether it did. The budget can then take room
+// from a heavier user.
+func (c *budgetedCall) identify() bool {
+	call := c.server.newCall(&c.ticket)
+	return c.ticket.Connection.User() == "" && call.Proof != (store.Credentials{}) && call.Next(&c.ticket)
+}
+
+// reportIfSlow passes a slow call to the slow log.
+func (c *budgetedCall) reportIfSlow() {
+	node, summary := c.server.store.Writes.Node, c.ticket.Timing.Summary()
+	if !node.Slow.IsSlow(summary.Took) {
+		return
+	}
+	origin, _ := credentials(&c.ticket)
+	if origin.Trace = traceOf(&c.ticket); c.ticket.Caller() != c.caller {
+		origin.User = c.ticket.Caller()
+	}
+	node.ReportSlow(origin, summary, "etcd", c.method.StreamName)
 }
 
 func (c *budgetedCall) close() {
@@ -181,9 +218,10 @@ func (l requestLimits) errMessageSize(size int64) error {
 
 // readMessage waits until the budget has memory for a message, and then reads the message.
 func (c *budgetedCall) readMessage(t *budget.Ticket, in messageReader, size int64) (mem.BufferSlice, error) {
-	if size <= budget.FreeBytes {
+	if t.Timing.AddBytes(int(size), 0); size <= budget.FreeBytes {
 		return in.Read(int(size))
 	}
+	defer t.Timing.Begin().End(timing.Sending)
 	origin, proof := credentials(t)
 	login, _ := c.server.store.Logins.Known(proof)
 	t.SetCaller(origin.As(login).Name())
@@ -254,6 +292,7 @@ func (c *budgetedCall) SendMsg(v any) error {
 	if c.queued += messageBytes + len(encoded); c.queued > queuedBytes+c.extraQueueBytes && len(encoded) > 0 {
 		return c.sendParts(encodedMessage(encoded))
 	}
+	c.ticket.Timing.AddBytes(0, len(encoded))
 	return c.ServerStream.SendMsg(mem.BufferSlice{mem.SliceBuffer(encoded)})
 }
 
@@ -276,7 +315,9 @@ func (c *budgetedCall) sendParts(items itemEncoder) error {
 	c.queued = 0
 	c.link.Begin()
 	defer c.link.End()
+	defer c.ticket.Timing.Begin().End(timing.Sending)
 	parts, freed := splitMessage(items, &c.link)
+	c.ticket.Timing.AddBytes(0, parts.Len())
 	if err := c.ServerStream.SendMsg(parts); err != nil {
 		return err
 	}

@@ -117,7 +117,8 @@ func (s *Server) newGateway() (_ *runtime.ServeMux, err error) {
 // always passes Authorization.
 func passHeader(name string) (key string, passes bool) {
 	key, has := strings.CutPrefix(strings.ToLower(name), "grpc-metadata-")
-	return key, has && (key == rpctypes.MetadataRequireLeaderKey || key == rpctypes.TokenFieldNameGRPC)
+	return key, key == requestIDKey || key == traceparentKey ||
+		has && (key == rpctypes.MetadataRequireLeaderKey || key == rpctypes.TokenFieldNameGRPC)
 }
 
 // peerKey is the metadata key under which the gateway describes its caller. It is trusted only on the gateway's

@@ -15,6 +15,7 @@ import (
 	"google.golang.org/grpc/metadata"
 	"google.golang.org/grpc/status"
 
+	"paxos/internal/security/auditlog"
 	"paxos/internal/store"
 	"paxos/internal/store/flat"
 )
@@ -141,6 +142,7 @@ func (s *Server) serve(m *method, service any, stream grpc.ServerStream) (err er
 		return err
 	}
 	defer c.close()
+	defer c.reportIfSlow()
 	if err = m.Handler(service, c); err != nil && m.ServerStreams && scope.Err() != nil {
 		return context.Cause(scope)
 	}
@@ -160,6 +162,14 @@ func credentials(ctx context.Context) (origin store.Caller, proof store.Credenti
 	return peer.Origin(), peer.Credentials(token)
 }
 
+// traceOf returns the metadata by which a caller has named a call, or nil.
+func traceOf(ctx context.Context) *auditlog.Trace {
+	return auditlog.NewTrace(metadataValue(ctx, requestIDKey), metadataValue(ctx, traceparentKey))
+}
+
+// These are the headers of an auditlog.Trace, as keys of metadata.
+const requestIDKey, traceparentKey = "x-request-id", "traceparent"
+
 // unnamedCertificate stands for a certificate without a common name. No user can have this name.
 const unnamedCertificate = "/"
 
@@ -169,6 +179,9 @@ func (s *Server) newCall(ctx context.Context) flat.Call {
 	origin, proof := credentials(ctx)
 	if proof == (store.Credentials{}) && s.Settings.EtcdTLS.Authorities != "" { // every caller has a certificate
 		proof.Certificate = unnamedCertificate
+	}
+	if s.store.Writes.Audit != nil {
+		origin.Trace = traceOf(ctx)
 	}
 	return s.store.NewCall(origin, proof)
 }

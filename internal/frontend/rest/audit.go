@@ -55,6 +55,9 @@ func (s *Server) spanOf(c *gin.Context, route string) (span kv.Span, named bool)
 	case "/kv", "/changes":
 		span, err := s.PathSpan(c)
 		return span, err == nil
+	case "/usage":
+		prefix, err := s.PathKey(c)
+		return kv.Prefix(prefix), err == nil
 	case "/watch":
 		w, err := s.ParseWatch(c)
 		return w.Span, err == nil

@@ -142,6 +142,7 @@ func TestEveryEndpointRefusesUnknownInput(t *testing.T) {
 				t.Errorf("PATCH %s: no Allow header", path)
 			}
 			if path == "/outcome/0000000000000001" || strings.HasPrefix(path, "/kv") || path == "/changes/k" ||
+				path == "/usage/k" || strings.HasPrefix(path, "/quotas") ||
 				slices.Contains([]string{"/lease", "/election", "/lock", "/ui", "/ui/static/*file"}, path) {
 				continue // with a slash it is another path
 			}

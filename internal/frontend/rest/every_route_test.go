@@ -169,6 +169,7 @@ func TestStuckLoopIsReportedOnEveryRoute(t *testing.T) {
 			body := map[string]string{"/propose": `{"value":"x"}`, "/send": `{"value":"x"}`,
 				"/accept": `{"proposals":[{"slot":"1"}]}`, "/kv/k": `{"increment":"1"}`,
 				"/kv":       `{"commands":[{"value":"x"}]}`,
+				"/quotas/k": `{"bytes":"1024"}`,
 				"/revision": `{"above":"1","prefixes_base64":["eg=="]}`,
 				"/lease":    `{"ttl":"10s"}`, "/compact": `{"revision":"1"}`, "/auth/users/x": `{"no_password":true}`,
 				"/query": queryForK, "/services": `{"name":"web","lease":"00000000000000ab"}`,

@@ -436,6 +436,96 @@ paths:
         "403": {$ref: '#/components/responses/Denied'}
         default: {$ref: '#/components/responses/Problem'}
       x-problems: [bad-request, no-answer, no-learner, no-quorum, not-applied-yet, overloaded, permission-denied, stopping, stuck, too-large, too-many-logins, unauthenticated]
+  /quotas:
+    get:
+      summary: The quotas whose keys the caller may read, and their use
+      x-roles: [learner, client]
+      parameters:
+        - {$ref: '#/components/parameters/consistency'}
+        - {$ref: '#/components/parameters/max_age'}
+        - {$ref: '#/components/parameters/session_token'}
+        - {$ref: '#/components/parameters/timeout'}
+        - {$ref: '#/components/parameters/SessionToken'}
+      security: [{}, {basic: []}, {bearer: []}]
+      responses:
+        "200":
+          description: "it was done"
+          content: {application/json: {schema: {$ref: '#/components/schemas/Quotas'}}}
+        "401": {$ref: '#/components/responses/Unauthenticated'}
+        "403": {$ref: '#/components/responses/Denied'}
+        default: {$ref: '#/components/responses/Problem'}
+      x-problems: [bad-request, no-answer, no-learner, no-quorum, not-applied-yet, overloaded, permission-denied, stopping, stuck, too-large, too-many-logins, unauthenticated]
+  /quotas/{key}:
+    parameters:
+      - {$ref: '#/components/parameters/PathKey'}
+    put:
+      summary: Add or replace the quota of a prefix
+      x-roles: [client]
+      parameters:
+        - {$ref: '#/components/parameters/timeout'}
+        - {$ref: '#/components/parameters/IdempotencyKey'}
+      requestBody:
+        required: true
+        content: {application/json: {schema: {$ref: '#/components/schemas/Quota'}}}
+      security: [{}, {basic: []}, {bearer: []}]
+      responses:
+        "200":
+          description: "it was done"
+          content: {application/json: {schema: {$ref: '#/components/schemas/Written'}}}
+        "401": {$ref: '#/components/responses/Unauthenticated'}
+        "403": {$ref: '#/components/responses/Denied'}
+        default: {$ref: '#/components/responses/Problem'}
+      x-problems: [bad-request, burnt, confirmed, disk-full, key-reused, late, not-applied, old-version, permission-denied, quota-conflict, session_expired, stopping, stuck, too-large, too-many-keys, too-many-logins, unauthenticated, unknown]
+    delete:
+      summary: Remove the quota of a prefix
+      x-roles: [client]
+      parameters:
+        - {$ref: '#/components/parameters/timeout'}
+        - {$ref: '#/components/parameters/IdempotencyKey'}
+      security: [{}, {basic: []}, {bearer: []}]
+      responses:
+        "200":
+          description: "it was done"
+          content: {application/json: {schema: {$ref: '#/components/schemas/Written'}}}
+        "401": {$ref: '#/components/responses/Unauthenticated'}
+        "403": {$ref: '#/components/responses/Denied'}
+        default: {$ref: '#/components/responses/Problem'}
+      x-problems: [bad-request, burnt, confirmed, disk-full, key-reused, late, no-quota, not-applied, old-version, permission-denied, session_expired, stopping, stuck, too-large, too-many-keys, too-many-logins, unauthenticated, unknown]
+  /usage/{key}:
+    parameters:
+      - {$ref: '#/components/parameters/PathKey'}
+    get:
+      summary: The keys, bytes and history of a prefix, and of the largest names below it
+      x-roles: [learner, client]
+      parameters:
+        - {$ref: '#/components/parameters/limit'}
+        - {$ref: '#/components/parameters/consistency'}
+        - {$ref: '#/components/parameters/max_age'}
+        - {$ref: '#/components/parameters/session_token'}
+        - {$ref: '#/components/parameters/timeout'}
+        - {$ref: '#/components/parameters/SessionToken'}
+      security: [{}, {basic: []}, {bearer: []}]
+      responses:
+        "200":
+          description: "it was done"
+          content: {application/json: {schema: {$ref: '#/components/schemas/UsageReport'}}}
+        "401": {$ref: '#/components/responses/Unauthenticated'}
+        "403": {$ref: '#/components/responses/Denied'}
+        default: {$ref: '#/components/responses/Problem'}
+      x-problems: [bad-request, no-answer, no-learner, no-quorum, not-applied-yet, overloaded, permission-denied, stopping, stuck, too-large, too-many-logins, unauthenticated]
+  /slow:
+    get:
+      summary: The latest slow requests at this node
+      x-roles: [learner, client]
+      security: [{}, {basic: []}, {bearer: []}]
+      responses:
+        "200":
+          description: "it was done"
+          content: {application/json: {schema: {$ref: '#/components/schemas/SlowRequests'}}}
+        "401": {$ref: '#/components/responses/Unauthenticated'}
+        "403": {$ref: '#/components/responses/Denied'}
+        default: {$ref: '#/components/responses/Problem'}
+      x-problems: [bad-request, no-learner, permission-denied, stuck, too-many-logins, unauthenticated]
   /revision:
     post:
       summary: Raise the revision before an import from etcd
@@ -2371,6 +2461,7 @@ components:
         archives: {type: array, items: {$ref: '#/components/schemas/Archive'}}
         refused_reads: {type: object, description: "count, last and caller of the reads that can never fit into memory"}
         crowded: {type: array, items: {type: object}, description: "the shares that callers crowd, with the heaviest callers"}
+        quotas: {type: array, items: {type: object}, description: "the label and percent of the fullest quotas, from 80 % on"}
         cut_from: {type: array, items: {type: string}, description: the nodes from which paxosctl local cut separates it}
         discovery: {type: string, description: why DNS or the health checks of services do not work here}
         listeners:
@@ -2603,6 +2694,74 @@ components:
         mod_revision: {$ref: '#/components/schemas/Number'}
         seen_at: {$ref: '#/components/schemas/Number'}
         annotation: {type: object, description: "Consul's flags, with value_base64, lease and mod_revision"}
+    Quota:
+      type: object
+      required: [bytes]
+      properties:
+        bytes: {$ref: '#/components/schemas/Number'}
+        keys: {$ref: '#/components/schemas/Number'}
+        label: {type: string, maxLength: 63}
+    Usage:
+      type: object
+      properties:
+        keys: {$ref: '#/components/schemas/Number'}
+        bytes: {$ref: '#/components/schemas/Number'}
+        history_bytes: {$ref: '#/components/schemas/Number'}
+    Quotas:
+      type: object
+      properties:
+        quotas:
+          type: array
+          items:
+            type: object
+            properties:
+              prefix: {type: string}
+              label: {type: string}
+              bytes: {$ref: '#/components/schemas/Number'}
+              keys: {$ref: '#/components/schemas/Number'}
+              used: {$ref: '#/components/schemas/Usage'}
+    UsageReport:
+      type: object
+      properties:
+        total: {$ref: '#/components/schemas/Usage'}
+        names: {type: integer}
+        largest:
+          type: array
+          items:
+            type: object
+            properties:
+              key: {type: string}
+              key_base64: {type: string, contentEncoding: base64}
+              keys: {$ref: '#/components/schemas/Number'}
+              bytes: {$ref: '#/components/schemas/Number'}
+              history_bytes: {$ref: '#/components/schemas/Number'}
+    SlowRequests:
+      type: object
+      properties:
+        requests:
+          type: array
+          items:
+            type: object
+            properties:
+              time: {type: string, format: date-time}
+              api: {type: string, enum: [rest, stream, etcd, consul]}
+              cause: {type: string, enum: [turn, quorum, learner, sending, node]}
+              keys: {type: array, items: {type: string}}
+              node: {type: string}
+              caller: {type: string}
+              address: {type: string}
+              verb: {type: string}
+              request_id: {type: string}
+              traceparent: {type: string}
+              key_count: {type: integer}
+              received_bytes: {type: integer}
+              sent_bytes: {type: integer}
+              took_ms: {type: integer}
+              turn_ms: {type: integer}
+              quorum_ms: {type: integer}
+              learner_ms: {type: integer}
+              sending_ms: {type: integer}
+              omitted: {type: integer}
     RaiseRevision:
       type: object
       required: [above, prefixes_base64]

@@ -14,6 +14,7 @@ import (
 
 	"paxos/client"
 	"paxos/internal/base/metrics"
+	"paxos/internal/kv"
 	"paxos/internal/node/httpbase"
 	"paxos/internal/node/httpio"
 	"paxos/internal/node/routes"
@@ -250,6 +251,8 @@ func TestOpenAPINamesTheProblems(t *testing.T) {
 		}
 	}
 	delete(inSource, string(serve.Behind)) // reported as not-applied-yet
+	delete(inSource, kv.FailQuota)         // reported as disk-full
+	delete(inSource, kv.FailSlowed)        // reported as overloaded
 	// These problems do not belong to a particular endpoint.
 	for _, p := range []string{"not-found", "wrong-method", "internal", "foreign-host", "foreign-origin",
 		"unknown-encoding", "needs-tls", "needs-certificate"} {

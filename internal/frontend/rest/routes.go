@@ -37,6 +37,7 @@ func (s *Server) AddRoutes(g routes.Groups) {
 		g.User.GET("/outcome", s.reads.GetOutcome,
 			append([]string{"key", "session", "sequence"}, storeio.ReadParameters...)...)
 		g.User.POST("/query", s.reads.PostQuery, storeio.ReadParameters...)
+		g.Admin.GET("/slow", s.getSlow)
 		g.Peer.POST("/repair", s.reads.PostRepair)
 		g.Operator.GET("/repair", s.reads.GetRepair)
 		g.Operator.PUT("/repair", s.reads.PutRepair)
@@ -44,6 +45,7 @@ func (s *Server) AddRoutes(g routes.Groups) {
 		storeRoutes(g, s.writes, s.relay, s.getResponses)
 		g.User.GET("/services", s.services.Get, append([]string{"name", "after"}, storeio.ReadParameters...)...)
 		g.User.POST("/services", s.services.Post, "timeout")
+		g.Admin.GET("/slow", s.getSlow)
 		pageRoutes(g, s.page)
 	}
 }
@@ -95,7 +97,9 @@ func storeRoutes(g routes.Groups, w *writes.Server, reads *relay.Relay, getRespo
 	g.User.DELETE("/election/:name", w.DeleteQueue(kv.Elections), "token", "timeout")
 	g.User.PUT("/election/:name", w.PutElection, "token", "timeout")
 
-	// The state machine lets only root change users and roles.
+	// The state machine lets only root change quotas, users and roles.
+	g.User.PUT("/quotas/*key", w.PutQuota, "timeout")
+	g.User.DELETE("/quotas/*key", w.DeleteQuota, "timeout")
 	g.User.POST("/auth/enable", w.EnableUsers, "timeout")
 	g.User.POST("/auth/disable", w.DisableUsers, "timeout")
 	g.User.PUT("/auth/users/:name", w.PutUser, "timeout")
@@ -113,6 +117,8 @@ func storeRoutes(g routes.Groups, w *writes.Server, reads *relay.Relay, getRespo
 type stateReader interface {
 	GetKV(*gin.Context) error
 	GetChanges(*gin.Context) error
+	GetUsage(*gin.Context) error
+	GetQuotas(*gin.Context) error
 	GetRead(*gin.Context) error
 	GetLease(*gin.Context) error
 	GetLeases(*gin.Context) error
@@ -133,6 +139,8 @@ func readRoutes(g routes.Groups, h stateReader) {
 	g.User.GET("/kv/*key", h.GetKV, storeio.RangeParameters...)
 	g.User.GET("/changes/*key", h.GetChanges,
 		append([]string{"start", "prefix", "end", "limit"}, storeio.ReadParameters...)...)
+	g.User.GET("/usage/*key", h.GetUsage, append([]string{"limit"}, storeio.ReadParameters...)...)
+	g.User.GET("/quotas", h.GetQuotas, storeio.ReadParameters...)
 	g.User.GET("/read", h.GetRead,
 		slices.Concat(storeio.ValueParameters, storeio.KeyParameters, storeio.FreshnessParameters)...)
 	g.User.GET("/lease", h.GetLeases, storeio.ReadParameters...)

@@ -98,7 +98,7 @@ func (s *Server) Guards(class routes.Class) (before, after []gin.HandlerFunc) {
 	case routes.Open:
 		return nil, nil
 	case routes.User:
-		after = []gin.HandlerFunc{s.identifyUser}
+		after = []gin.HandlerFunc{s.reportIfSlow, s.identifyUser}
 	case routes.Admin, routes.RootOperators:
 		after = []gin.HandlerFunc{s.Identify, rootOnly, s.reserveExport}
 	}
@@ -110,11 +110,14 @@ func (s *Server) Guards(class routes.Class) (before, after []gin.HandlerFunc) {
 func (s *Server) identifyUser(c *gin.Context) {
 	if s.reads != nil && reads.RequestsStream(c) {
 		routes.PeersOnly(s.Endpoint.Endpoint)(c)
-		// A surplus connection is beyond the limit, and may only query and renew leases.
-	} else if path := c.FullPath(); httpio.IsSurplus(c) && path != "/query" && path != "/lease/:id/keepalive" {
+		return
+	}
+	// A surplus connection is beyond the limit, and may only query and renew leases. Identify may find room for it.
+	if s.Identify(c); c.IsAborted() || !httpio.IsSurplus(c) {
+		return
+	}
+	if path := c.FullPath(); path != "/query" && path != "/lease/:id/keepalive" {
 		httpio.Fail(c, serve.ErrConnections)
-	} else {
-		s.Identify(c)
 	}
 }
 

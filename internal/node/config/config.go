@@ -113,7 +113,8 @@ func Flags(set *pflag.FlagSet, role paxos.RoleName) *Settings {
 	set.IntVar(&s.MaxValueBytes, "max-value-bytes", 1<<20, "largest value in bytes, up to 4 MiB; the same on all nodes")
 	set.DurationVar(&s.RequestTimeout, "request-timeout", 1500*time.Millisecond,
 		"timeout of a request that does not set ?timeout=")
-	set.IntVar(&s.MaxConnections, "max-connections", 20000, "limit of open HTTP connections; more wait to be accepted")
+	set.IntVar(&s.MaxConnections, "max-connections", 20000,
+		"limit of open HTTP connections; more wait, or are refused while users are logged in")
 	set.StringSliceVar(&s.Tuning, "tuning", []string{"all"},
 		"automatic tuning to the load: all, none, or some of "+strings.Join(tuning.Names, ", "))
 	set.StringVar(&s.LogLevel, "log-level", "info", "debug, info, warn or error")

@@ -68,6 +68,7 @@ func (o Opener) Open(ctx context.Context, raw net.Conn) (_ *Conn, err error) {
 		return c, err
 	}
 	c.Conn = c.TLS
+	c.BudgetEntry.SetUser(c.Names.User)
 	return c, c.readFirst(o.Timeout)
 }
 

@@ -30,11 +30,12 @@ func (e *Endpoint) newTicket(ctx context.Context, c *gin.Context) budget.Ticket 
 	} else {
 		maxWait -= maxWait / 4
 	}
-	var link *budget.Link
+	t := e.Budget.Ticket(ctx, c.Request.RemoteAddr, nil, maxWait)
 	if conn := connOf(ctx); conn != nil {
-		link = &budget.Link{Cut: func() { _ = conn.SetDeadline(time.Unix(1, 0)) }}
+		t.Hold.Link = &budget.Link{Cut: func() { _ = conn.SetDeadline(time.Unix(1, 0)) }}
+		t.Connection = conn.BudgetEntry
 	}
-	return e.Budget.Ticket(ctx, c.Request.RemoteAddr, link, maxWait)
+	return t
 }
 
 // chargeAnswer charges the budget for an answer whose size the handler did not know in advance. It can fail only for a

@@ -28,11 +28,14 @@ func Timed(metricOf func(*gin.Context) *metrics.Route) gin.HandlerFunc {
 	return func(c *gin.Context) {
 		begun := time.Now()
 		c.Next()
-		w, _ := partWriterOf(c)
-		status := c.Writer.Status()
-		stream := status == http.StatusSwitchingProtocols || w != nil && w.flushed
-		metricOf(c).Answered(status, time.Since(begun), stream)
+		metricOf(c).Answered(c.Writer.Status(), time.Since(begun), IsStream(c))
 	}
+}
+
+// IsStream reports whether a request has become a stream.
+func IsStream(c *gin.Context) bool {
+	w, _ := partWriterOf(c)
+	return c.Writer.Status() == http.StatusSwitchingProtocols || w != nil && w.flushed
 }
 
 // RecordQuorumRead records the result of a read that asked the acceptors.

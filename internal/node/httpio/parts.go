@@ -13,6 +13,7 @@ import (
 	"github.com/gin-gonic/gin"
 
 	"paxos/internal/base/budget"
+	"paxos/internal/base/timing"
 	"paxos/internal/node/httpbase"
 )
 
@@ -34,6 +35,7 @@ type partWriter struct {
 	before     func()                          // see BeforeAnswer
 	refine     func(*gin.Context, error) error // see RefineErrors
 	ticket     budget.Ticket                   // the request's reservation in the memory budget
+	timing     timing.Request
 }
 
 // InParts is middleware that makes the following handlers answer in parts, each with its own write deadline. It also
@@ -52,6 +54,8 @@ func (e *Endpoint) InParts(c *gin.Context) {
 	}
 	w.ticket = e.newTicket(ctx, c)
 	defer w.ticket.Release()
+	w.ticket.Timing, w.body.timing = &w.timing, &w.timing
+	w.timing.Restart()
 	w.request = *c.Request.WithContext(&w.ticket) // a copy, because net/http still uses the original
 	if w.request.Body != nil {
 		w.body.ReadCloser, w.request.Body = w.request.Body, &w.body
@@ -119,6 +123,8 @@ func (w *partWriter) Write(b []byte) (int, error) {
 	if w.Size()+len(b) > httpbase.PartBytes && w.request.Method == http.MethodGet && w.body.endsConnection(&w.request) {
 		w.drain()
 	}
+	w.timing.AddBytes(0, len(b))
+	defer w.timing.Begin().End(timing.Sending)
 	return httpbase.WriteInParts(b, httpbase.PartBytes, func(part []byte) (int, error) {
 		w.beginPart()
 		w.ticket.Hold.Link.Begin() // lets the budget abort the answer if this write stalls
@@ -161,12 +167,15 @@ const (
 // countedBody counts how much of a request's body was read.
 type countedBody struct {
 	io.ReadCloser
-	read  int64
-	ended bool
+	read   int64
+	ended  bool
+	timing *timing.Request
 }
 
 func (b *countedBody) Read(p []byte) (int, error) {
+	defer b.timing.Begin().End(timing.Sending)
 	n, err := b.ReadCloser.Read(p)
+	b.timing.AddBytes(n, 0)
 	b.read += int64(n)
 	b.ended = b.ended || err != nil
 	return n, err

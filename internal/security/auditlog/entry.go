@@ -43,6 +43,28 @@ type Entry struct {
 	Status   int          `json:"status,omitempty"` // the HTTP status of a request that is not a command
 	Revision paxos.Number `json:"revision,omitempty"`
 	Outcome  string       `json:"outcome,omitempty"` // the path at which to look up an Unknown command
+	*Trace
+}
+
+// Trace holds the headers by which a caller names a request.
+type Trace struct {
+	RequestID   string `json:"request_id,omitempty"`
+	Traceparent string `json:"traceparent,omitempty"`
+}
+
+// The names of these headers, in the canonical form of net/http.
+const (
+	HeaderRequestID   = "X-Request-Id"
+	HeaderTraceparent = "Traceparent"
+)
+
+// NewTrace returns the values of these headers, cut to a bound, or nil if both are empty.
+func NewTrace(requestID, traceparent string) *Trace {
+	const maxBytes = 200
+	if requestID == "" && traceparent == "" {
+		return nil
+	}
+	return &Trace{requestID[:min(len(requestID), maxBytes)], traceparent[:min(len(traceparent), maxBytes)]}
 }
 
 // Key is a key, a range or a prefix. Key and End may hold any bytes.

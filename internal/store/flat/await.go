@@ -45,6 +45,7 @@ func (s *WatchSet) AwaitMatch(ctx context.Context, by store.Caller, w Wait) (kv.
 	// s.Next reserves memory for the events that it returns, with the request's ticket in the memory budget. The events
 	// are not kept, so DropAnswer releases that reservation at the end.
 	defer budget.TicketOf(ctx).DropAnswer()
+	defer budget.TimingOf(ctx).Restart() // the caller has asked for this wait
 	for old := range s.watchers {
 		s.Remove(old)
 	}

@@ -5,7 +5,9 @@ import (
 	"sync"
 	"time"
 
+	"paxos/internal/base/budget"
 	"paxos/internal/base/sleep"
+	"paxos/internal/base/timing"
 	"paxos/internal/kv"
 	"paxos/internal/node/serve"
 	"paxos/internal/store"
@@ -29,6 +31,7 @@ type renewal struct {
 // Renew renews 1 to kv.MaxRenewals leases, in one command with those of other callers. The result is that of a
 // kv.Renew of these leases alone.
 func (s *Store) Renew(ctx context.Context, by store.Caller, ids []kv.LeaseID) (kv.Result, error) {
+	defer budget.TimingOf(ctx).Begin().End(timing.Quorum)
 	r := &renewal{by: by, ids: ids, done: make(chan struct{})}
 	s.renewals.mu.Lock()
 	queue, running := s.renewals.queues[by.Identity]

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"paxos/internal/base/budget"
+	"paxos/internal/base/timing"
 	"paxos/internal/node/serve"
 	"paxos/internal/store"
 	"paxos/internal/store/query"
@@ -43,6 +44,7 @@ type sharedRead struct {
 	ticket  budget.Ticket // reserves the answer's memory; as a context, it ends with the last caller
 	cancel  context.CancelFunc
 	callers int // guarded by sharedReads.mu
+	timing  timing.Request
 	done    chan struct{}
 	answer  query.Answer
 	bytes   int64 // of answer
@@ -79,7 +81,12 @@ func (s *Store) ask(ctx context.Context, by store.Caller, fresh Freshness, q *qu
 		return a, err
 	}
 	leave := func() { s.shared.leave(key, read) }
-	if err := s.awaitShared(ctx, read, options.timeout); err != nil {
+	times := budget.TimingOf(ctx)
+	span := times.Begin()
+	err := s.awaitShared(ctx, read, options.timeout)
+	times.SetSubject(nil, q)
+	times.Add(read.timing.Summary().Spent)
+	if span.End(timing.Turn); err != nil { // the rest is the wait for the previous read
 		leave()
 		return query.Answer{}, err
 	}
@@ -185,6 +192,7 @@ func (r *sharedReads) join(key readKey, b *budget.Budget, caller string) *shared
 		read = &sharedRead{ticket: b.Ticket(ctx, caller, nil, budget.Forever), cancel: cancel,
 			done: make(chan struct{}), previousFailed: make(chan struct{})}
 		read.ticket.Copies = func(int64) int64 { return 0 } // each caller reserves memory for its own copies
+		read.ticket.Timing = &read.timing
 		r.next[key] = read
 	}
 	read.callers++

@@ -19,6 +19,7 @@ import (
 
 	"paxos/internal/base/budget"
 	"paxos/internal/base/random"
+	"paxos/internal/base/timing"
 	"paxos/internal/kv"
 	"paxos/internal/node/serve"
 	"paxos/internal/security/auditlog"
@@ -239,6 +240,7 @@ func (s *Store) Probe(ctx context.Context, fresh Freshness) error {
 // its outcome is unknown.
 func (s *Store) Do(ctx context.Context, by store.Caller, command any) (kv.Result, error) {
 	var result store.CommandResult
+	defer budget.TimingOf(ctx).Begin().End(timing.Quorum) // the pauses between attempts
 	err := s.retry(ctx, isRefusal, func(left time.Duration) (err error) {
 		// While the cluster's disks are full, a command that adds data gets a shorter timeout.
 		if s.node.LacksRoom.Load() && !kv.AddsNoData(kv.Encode(command)) {
@@ -251,7 +253,7 @@ func (s *Store) Do(ctx context.Context, by store.Caller, command any) (kv.Result
 	})
 	s.noteServed(result.Command.Slot, result.Revision)
 	switch {
-	case err != nil && CodeOf(err) == serve.DiskFull:
+	case err != nil && store.IsStoreFull(err):
 		s.fullAt.Store(time.Now().UnixNano())
 	case err == nil && s.fullAt.Load() != 0 && !kv.AddsNoData(kv.Encode(command)):
 		s.ClearFull()
@@ -321,7 +323,7 @@ func (s *Store) NewCall(origin store.Caller, proof store.Credentials) Call {
 func (c *Call) Next(ctx context.Context) bool {
 	attempt := c.next(ctx)
 	if attempt && c.By.User != "" {
-		budget.TicketOf(ctx).SetCaller(c.By.User)
+		budget.TicketOf(ctx).SetUser(c.By.User)
 	}
 	return attempt
 }
@@ -342,6 +344,7 @@ func (c *Call) next(ctx context.Context) bool {
 		s.Logins.Forget(c.Proof)
 	}
 	c.loggedIn = true
+	defer budget.TimingOf(ctx).Begin().End(timing.Learner)
 	c.Err = s.retry(ctx, isTemporary, func(time.Duration) error {
 		login, err := s.Logins.Login(ctx, c.Proof)
 		c.By = c.origin.As(login)
@@ -359,6 +362,7 @@ func NewLeaseID() kv.LeaseID { return kv.LeaseID(random.ID()>>2 | 1<<62) }
 
 // Login checks credentials, and returns a new token. The login has no user if the store needs none.
 func (s *Store) Login(ctx context.Context, origin store.Caller, proof store.Credentials) (login store.Login, _ error) {
+	defer budget.TimingOf(ctx).Begin().End(timing.Learner)
 	err := s.retry(ctx, isTemporary, func(time.Duration) (err error) {
 		login, err = s.Logins.NewToken(ctx, proof, 0)
 		return err

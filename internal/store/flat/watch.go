@@ -155,7 +155,8 @@ func (s *WatchSet) Add(ctx context.Context, by store.Caller, watch Watch) (*Watc
 			"watch"}
 	}
 	// Reserve the watcher's memory in the caller's name. Refuse the watch if there is no room now.
-	if s.open.Caller = by.Name(); !s.open.Try(watch.bytes()) {
+	s.open.Caller = by.Name()
+	if !s.store.node.Budget.TryFairly(by.User, func() bool { return s.open.Try(watch.bytes()) }) {
 		return nil, 0, serve.ErrBusy
 	}
 	s.store.countWatchers(1)

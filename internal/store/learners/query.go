@@ -11,6 +11,7 @@ import (
 
 	"paxos/client/api"
 	"paxos/internal/base/budget"
+	"paxos/internal/base/timing"
 	"paxos/internal/node/serve"
 	"paxos/internal/store"
 	"paxos/internal/store/query"
@@ -21,6 +22,12 @@ const maxConcurrentQueries = 32
 
 // Query implements query.Source.
 func (c *Client) Query(ctx context.Context, read store.Read, q *query.Query) (a query.Answer, _ error) {
+	times, step := budget.TimingOf(ctx), timing.Learner
+	if _, only := q.OnlyKey(); only {
+		step = read.WaitsFor() // finding one key takes no time
+	}
+	times.SetSubject(nil, q)
+	defer times.Begin().End(step)
 	begun := time.Now()
 	read.Consistency = cmp.Or(read.Consistency, store.Linearizable)
 	options := askOptions{timeout: c.Timeout(read.Timeout), isCounted: q.Kind != query.Feed}

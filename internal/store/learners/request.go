@@ -17,6 +17,7 @@ import (
 
 	"paxos/client/api"
 	"paxos/internal/base/budget"
+	"paxos/internal/base/timing"
 	"paxos/internal/kv"
 	"paxos/internal/node/serve"
 	"paxos/internal/store/storehttp"
@@ -75,6 +76,7 @@ func (c *Client) send(ctx context.Context, at attempt, r *request) (*Response, e
 		return nil, err
 	}
 	defer in.Body.Close()
+	budget.TimingOf(ctx).Add(timing.Parse(in.Header.Get(timing.Header)))
 	body, err := r.readBody(at.learner, in, timer)
 	return &Response{Status: in.StatusCode, Header: in.Header, Body: body}, err
 }
@@ -95,9 +97,10 @@ func (r *request) httpRequest(ctx context.Context, at attempt) (*http.Request, e
 	out.Header["Idempotency-Key"] = nil // is not sent, but lets net/http repeat a POST if an idle connection was closed
 	maps.Copy(out.Header, r.header)
 	caller := budget.TicketOf(ctx).Caller()
-	if _, err := netip.ParseAddrPort(caller); err == nil {
-		out.Header.Set(storehttp.HeaderCaller, caller)
+	if _, err := netip.ParseAddrPort(caller); err != nil {
+		caller = "-" // the token names the user
 	}
+	out.Header.Set(storehttp.HeaderCaller, caller)
 	return out, nil
 }
 

@@ -13,6 +13,7 @@ import (
 	"paxos/client/api"
 	"paxos/internal/base/budget"
 	"paxos/internal/base/sleep"
+	"paxos/internal/base/timing"
 	"paxos/internal/kv"
 	"paxos/internal/node/serve"
 	"paxos/internal/store"
@@ -84,6 +85,7 @@ func (c *Client) get(ctx context.Context, q askOptions, r *request, into any) er
 // Forward sends a user's GET to a learner's route. Call it inside budget.Ticket.Fit, which retries it when there is
 // memory for the answer. If a healthy learner has refused the request, Forward returns that response.
 func (c *Client) Forward(ctx context.Context, read store.Read, header http.Header, to *url.URL) (*Response, error) {
+	defer budget.TimingOf(ctx).Begin().End(timing.Learner)
 	return c.forward(ctx, askOptions{timeout: read.Timeout, isCounted: true}, read.Caller, header, to)
 }
 
@@ -197,6 +199,7 @@ func (c *Client) retry(ctx context.Context, timeout time.Duration,
 // AwaitPlace is like Forward, for a user who waits in the queue of a lock or an election. The wait counts against the
 // limits on files and watches, and ends when this node is cut off (see untilCutOff).
 func (c *Client) AwaitPlace(ctx context.Context, read store.Read, header http.Header, to *url.URL) (*Response, error) {
+	defer budget.TimingOf(ctx).Restart()                                     // the caller has asked for this wait
 	file := budget.Hold{Account: c.Budget.Files, Caller: read.Caller.Name()} // the wait has a connection to its learner
 	if !file.Try(1) {
 		return nil, store.ErrWatches

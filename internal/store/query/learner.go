@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"paxos/internal/base/budget"
+	"paxos/internal/base/timing"
 	"paxos/internal/kv"
 	"paxos/internal/store"
 )
@@ -30,6 +31,9 @@ type Learner struct {
 // Query implements Source. It reserves the answer's memory in the budget.Ticket of ctx, so call it in Ticket.Fit, which
 // waits for room and retries.
 func (l Learner) Query(ctx context.Context, read store.Read, q *Query) (Answer, error) {
+	times := budget.TimingOf(ctx)
+	times.SetSubject(nil, q)
+	defer times.Begin().End(timing.Learner)
 	if key, only := q.OnlyKey(); only {
 		found, source, err := l.Reader.Key(ctx, read, key, budget.TicketOf(ctx))
 		return AnswerOfKey(&found, source), err

@@ -90,6 +90,14 @@ func (q *Query) OnlyRange() (r kv.Range, only bool) {
 	return *t.Then[0].Range, true
 }
 
+// Command returns the encoded transaction of a query that reads keys, and otherwise nil.
+func (q *Query) Command() []byte {
+	if q.Kind != Read {
+		return nil
+	}
+	return kv.Encode(q.Txn)
+}
+
 // Answer is a learner's answer to a Query. Of the fields about the state, AnswerOfKey sets only Revision and Applied.
 type Answer struct {
 	Revision     kv.Revision

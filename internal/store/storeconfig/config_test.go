@@ -146,6 +146,7 @@ var invalidProposerFlags = map[string]string{
 	"--window=99999999999999999999":   "--window",
 	"--max-value-bytes=0":             "--max-value-bytes: 0 is not between 1 and 4194304",
 	"--max-value-bytes=4194305":       "--max-value-bytes: 4194305 is not between",
+	"--slow-request=-1s":              "--slow-request: -1s is negative",
 	"--max-key-bytes=63":              "--max-key-bytes: 63 is not between 64 and 65536",
 	"--max-key-bytes=65537":           "--max-key-bytes: 65537 is not between",
 	"--max-operations=0":              "--max-operations: 0 is not between 1 and 16384",

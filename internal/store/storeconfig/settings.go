@@ -6,6 +6,7 @@ package storeconfig
 import (
 	"cmp"
 	"fmt"
+	"time"
 
 	"github.com/spf13/pflag"
 
@@ -30,6 +31,7 @@ type Settings struct {
 	MaxKeyBytes   int
 	MaxOperations int
 	AuditLog      string
+	SlowRequest   time.Duration
 	Pprof         bool
 
 	operationsFlag *pflag.Flag
@@ -63,6 +65,8 @@ func addFlags(set *pflag.FlagSet, node *config.Settings) *Settings {
 	s.operationsFlag = set.Lookup("max-operations")
 	config.FileVar(set, &s.AuditLog, "audit-log",
 		"file to append the audit log to, as JSON lines; -: standard output")
+	set.DurationVar(&s.SlowRequest, "slow-request", 500*time.Millisecond,
+		"log the requests of users that take at least this long; 0: none")
 	set.BoolVar(&s.Pprof, "pprof", false,
 		"serve profiles at /debug/pprof/ to anybody who reaches the port; profiling costs CPU")
 	if s.MayBe(paxos.LearnerRole) {
@@ -100,6 +104,8 @@ func (s *Settings) checkStore() error {
 		return fmt.Errorf("--max-key-bytes: %d is not between 64 and %d", s.MaxKeyBytes, 1<<16)
 	case s.MaxOperations < 1 || s.MaxOperations > 1<<14:
 		return fmt.Errorf("--max-operations: %d is not between 1 and %d", s.MaxOperations, 1<<14)
+	case s.SlowRequest < 0:
+		return fmt.Errorf("--slow-request: %v is negative; 0 logs no request", s.SlowRequest)
 	case s.StateLimit < 0:
 		return fmt.Errorf("--state-limit-bytes: %d is negative; 0 derives it from the memory", s.StateLimit)
 	case s.StoredLimit < 0:

@@ -15,6 +15,7 @@ import (
 	"paxos/internal/kvjson"
 	"paxos/internal/node/httpbase"
 	"paxos/internal/node/serve"
+	"paxos/internal/security/auditlog"
 	"paxos/internal/security/certs"
 	"paxos/internal/store"
 	"paxos/paxos"
@@ -24,7 +25,7 @@ const (
 	// HeaderCertificate tells a learner whose certificate a client service has verified.
 	HeaderCertificate = "Paxos-Certificate"
 	// HeaderCaller tells a learner from which address a client service got a request, so that the learner can queue
-	// callers fairly.
+	// callers fairly. It is "-" for the request of a user.
 	HeaderCaller = "Paxos-Caller"
 	// Minimal, in the header Prefer (RFC 7240), asks for only the holder of a lock and the requester's own place in the
 	// lock's queue. A learner that does not know this preference returns the whole queue.
@@ -59,6 +60,17 @@ func Credentials(authorization, address string, peer certs.Names) store.Credenti
 	return store.Credentials{Token: authorization}
 }
 
+// TraceOf returns the headers by which a caller has named a request, or nil.
+func TraceOf(h http.Header) *auditlog.Trace {
+	first := func(name string) string { // unlike Header.Get, it does not convert the name for each request
+		if values := h[name]; len(values) > 0 {
+			return values[0]
+		}
+		return ""
+	}
+	return auditlog.NewTrace(first(auditlog.HeaderRequestID), first(auditlog.HeaderTraceparent))
+}
+
 var statuses = map[serve.Code]int{
 	kv.FailFuture:          http.StatusBadRequest,
 	kv.FailDuplicateKey:    http.StatusBadRequest,
@@ -68,6 +80,8 @@ var statuses = map[serve.Code]int{
 	kv.FailDenied:          http.StatusForbidden,
 	kv.FailNoUser:          http.StatusNotFound,
 	kv.FailNoRole:          http.StatusNotFound,
+	kv.FailNoQuota:         http.StatusNotFound,
+	kv.FailQuotaConflict:   http.StatusConflict,
 	kv.FailNotGranted:      http.StatusNotFound,
 	store.NotHeld:          http.StatusConflict,
 	kv.FailLeaseExists:     http.StatusConflict,

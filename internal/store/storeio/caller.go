@@ -12,6 +12,8 @@ import (
 	"github.com/gin-gonic/gin"
 
 	"paxos/client/api"
+	"paxos/internal/base/budget"
+	"paxos/internal/base/timing"
 	"paxos/internal/node/httpio"
 	"paxos/internal/store"
 	"paxos/internal/store/logins"
@@ -56,7 +58,9 @@ func (e *Endpoint) Identify(c *gin.Context) {
 	login, cached := e.Logins.Known(identified.proof)
 	if !cached {
 		var err error
-		if login, err = e.Logins.Login(c.Request.Context(), identified.proof); err != nil {
+		span := budget.TimingOf(c.Request.Context()).Begin()
+		login, err = e.Logins.Login(c.Request.Context(), identified.proof)
+		if span.End(timing.Learner); err != nil {
 			httpio.Fail(c, err)
 			return
 		}
@@ -72,8 +76,20 @@ func (e *Endpoint) Identify(c *gin.Context) {
 			name = forwardedFrom
 		}
 	}
-	httpio.TicketOf(c).SetCaller(name)
+	if t := httpio.TicketOf(c); identified.User == "" || e.IsForwarded(c) {
+		t.SetCaller(name)
+	} else {
+		t.SetUser(name)
+	}
 	setCaller(c, identified)
+}
+
+// IsForwarded reports whether a request is a client service's read at this learner, on behalf of a caller. With TLS
+// only the certificate counts.
+func (e *Endpoint) IsForwarded(c *gin.Context) bool {
+	ctx := c.Request.Context()
+	return e.Settings.Role == paxos.LearnerRole && (httpio.Peer(ctx).HasRole(paxos.ClientRole) ||
+		!httpio.IsSecure(ctx) && c.GetHeader(storehttp.HeaderCaller) != "")
 }
 
 // setCaller stores the caller in the request's context. It changes the request in place, which httpio.Endpoint.InParts
@@ -96,7 +112,8 @@ func RetryableLoginError(c *gin.Context) error {
 // origin returns the caller as the request's connection identifies it, before any login.
 func origin(r *http.Request) store.Caller {
 	peer := httpio.Peer(r.Context())
-	return store.Caller{Address: r.RemoteAddr, Operator: peer.Operator, IsService: peer.HasRole(paxos.ClientRole)}
+	return store.Caller{Address: r.RemoteAddr, Operator: peer.Operator, IsService: peer.HasRole(paxos.ClientRole),
+		Trace: storehttp.TraceOf(r.Header)}
 }
 
 // IsIdentified reports whether Identify has let a request pass.

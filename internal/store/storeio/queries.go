@@ -121,6 +121,16 @@ func (e *Endpoint) ParseChanges(c *gin.Context) (span kv.Span, limit int, err er
 	return span, limit, err
 }
 
+// ParseUsage returns the prefix of GET /usage, and how many names its answer may have.
+func (e *Endpoint) ParseUsage(c *gin.Context) (prefix string, limit int, err error) {
+	const defaultLimit, maxLimit = 100, 1000
+	if prefix, err = e.PathKey(c); err != nil {
+		return "", 0, httpio.BadRequest(err, "for example /usage/team-b/")
+	}
+	limit, err = httpio.Limit(c, defaultLimit, maxLimit)
+	return prefix, limit, err
+}
+
 // GET /read reads either one key, or the log of values (see ValueParameters). KeyParameters apply only to a key, and
 // FreshnessParameters to both.
 var (

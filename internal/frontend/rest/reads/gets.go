@@ -8,6 +8,7 @@ import (
 
 	"paxos/internal/base/budget"
 	"paxos/internal/base/metrics"
+	"paxos/internal/base/timing"
 	"paxos/internal/frontend/rest/streams"
 	"paxos/internal/kv"
 	"paxos/internal/node/serve"
@@ -60,6 +61,7 @@ type getBatch struct {
 	begun  time.Time
 	gets   []streamedGet
 	source store.Source
+	found  time.Time // when the answers were ready
 
 	open   budget.Hold   // for a goroutine and a small answer for each read
 	ticket budget.Ticket // for larger answers
@@ -206,7 +208,7 @@ func (s *getStream) finish(b *getBatch) {
 		b.release()
 		return
 	}
-	s.done = append(s.done, b)
+	b.found, s.done = time.Now(), append(s.done, b)
 	s.stream.Ready()
 }
 
@@ -243,6 +245,7 @@ func (s *getStream) Answer(out *streams.Output) {
 				status := get.appendAnswer(out, &b.source)
 				s.route.Answered(status, took, false)
 				s.audit(b, get.key, status)
+				s.reportIfSlow(b, get, took)
 			}
 			out.WriteIfFull()
 		}
@@ -279,4 +282,16 @@ func (s *getStream) audit(b *getBatch, key string, status int) {
 		revision = 0
 	}
 	s.keys.AuditRequest(e, status, uint64(revision))
+}
+
+func (s *getStream) reportIfSlow(b *getBatch, get *streamedGet, took time.Duration) {
+	if !s.keys.Node.Slow.IsSlow(took) {
+		return
+	}
+	summary, waited := timing.Summary{Took: took, Received: int64(len(get.key))}, b.found.Sub(b.begun)
+	summary.Spent[b.read.WaitsFor()], summary.Spent[timing.Sending] = waited, took-waited
+	if get.found != nil {
+		summary.Sent = int64(len(get.found.Value))
+	}
+	s.keys.Node.ReportSlow(b.read.Caller, summary, "stream", "get", auditlog.KeyOf(kv.Span{Key: get.key}))
 }

@@ -7,6 +7,8 @@ import (
 
 	"github.com/gin-gonic/gin"
 
+	"paxos/internal/base/budget"
+	"paxos/internal/base/timing"
 	"paxos/internal/kv"
 	"paxos/internal/node/httpio"
 	"paxos/internal/store"
@@ -56,7 +58,7 @@ func (s *Server) PostQuery(c *gin.Context) error {
 			return err
 		})
 	})
-	if err != nil {
+	if c.Header(timing.Header, budget.TimingOf(ctx).Summary().Spent.String()); err != nil {
 		return err
 	}
 	storeio.WriteSource(c.Writer.Header(), source)

@@ -77,6 +77,9 @@ func (s *Server) GetQueue(q kv.Queue) httpio.Handler {
 		brief := token != 0 && httpio.Prefers(c, storehttp.Minimal)
 		places, source, err := s.reader.Places(c.Request.Context(), read,
 			store.PlaceQuery{Queue: q, Name: name, Token: token, Brief: brief}, s.Feed.Await)
+		if token != 0 {
+			httpio.TicketOf(c).Timing.Restart() // the caller has asked for this wait
+		}
 		fresh, err := withFreshness(c, source, err)
 		if err != nil {
 			return err

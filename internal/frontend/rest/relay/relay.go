@@ -32,6 +32,17 @@ func (r *Relay) GetChanges(c *gin.Context) error {
 	return r.forwardRead(c)
 }
 
+// GetUsage forwards GET /usage.
+func (r *Relay) GetUsage(c *gin.Context) error {
+	if _, _, err := r.ParseUsage(c); err != nil {
+		return err
+	}
+	return r.forwardRead(c)
+}
+
+// GetQuotas forwards GET /quotas.
+func (r *Relay) GetQuotas(c *gin.Context) error { return r.forwardRead(c) }
+
 // GetOutcomeOfKey answers GET /outcome/KEY.
 func (r *Relay) GetOutcomeOfKey(c *gin.Context) error {
 	key, err := storeio.CommandKey(c)

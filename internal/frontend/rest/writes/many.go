@@ -14,7 +14,9 @@ import (
 	"github.com/gin-gonic/gin"
 
 	"paxos/client/api"
+	"paxos/internal/base/budget"
 	"paxos/internal/base/jsonlines"
+	"paxos/internal/base/timing"
 	"paxos/internal/kv"
 	"paxos/internal/node/httpbase"
 	"paxos/internal/node/httpio"
@@ -189,6 +191,8 @@ func refuseSingleCommandHeaders(c *gin.Context) error {
 // submitAll submits commands and waits for all of them. It returns false if the loop is stuck or ctx ends; the outcomes
 // are then unknown.
 func (s *Server) submitAll(ctx context.Context, commands []*pendingCommand, call store.Call) bool {
+	budget.TimingOf(ctx).SetSubject(commands[0].Body, nil)
+	defer budget.TimingOf(ctx).Begin().End(timing.Quorum)
 	timeout := s.store.Timeout(call.Timeout)
 	var remaining atomic.Int64
 	remaining.Store(int64(len(commands)))

@@ -5,8 +5,10 @@ import (
 	"fmt"
 	"net/http"
 	"sync"
+	"sync/atomic"
 	"time"
 
+	"paxos/internal/base/timing"
 	"paxos/internal/frontend/rest/streams"
 	"paxos/internal/store"
 	"paxos/internal/store/storehttp"
@@ -41,9 +43,10 @@ type commandStream struct {
 	results *store.Results
 	batch   []store.Submission // awaits Flush; only the reading goroutine uses it
 
-	mu      sync.Mutex
-	open    map[uint64]*streamedCommand // by id, until their answers are written
-	settled []*streamedCommand          // have their outcome, but their answers are not written yet
+	mu           sync.Mutex
+	open         map[uint64]*streamedCommand // by id, until their answers are written
+	settled      []*streamedCommand          // have their outcome, but their answers are not written yet
+	firstSettled time.Time                   // when the first of these got its outcome
 	// spare is the buffer that replaces settled.
 	spare []*streamedCommand
 }
@@ -53,9 +56,11 @@ type streamedCommand struct {
 	stream   *commandStream
 	id       uint64
 	key      string
-	bytes    int
+	body     []byte
+	caller   store.Caller
 	begun    time.Time
-	deadline time.Time // the loop counts as stuck after this time
+	turn     atomic.Int64 // how long it has waited for its turn, in nanoseconds
+	deadline time.Time    // the loop counts as stuck after this time
 
 	// Guarded by stream.mu until the command is settled (has its outcome):
 	isSettled bool
@@ -77,8 +82,9 @@ func (s *commandStream) Take(kind wire.Kind, content []byte) error {
 		return err
 	}
 	timeout := s.server.Timeout(w.Timeout)
+	caller, loginErr := s.stream.Caller.Caller(s.stream.Context, s.server.Logins, s.stream.Now)
 	c := streamedCommands.Get().(*streamedCommand)
-	*c = streamedCommand{stream: s, id: w.ID, key: string(w.Key), bytes: len(w.Body), begun: s.stream.Now,
+	*c = streamedCommand{stream: s, id: w.ID, key: string(w.Key), body: w.Body, caller: caller, begun: s.stream.Now,
 		deadline: s.stream.Now.Add(timeout + s.server.Settings.RequestTimeout)}
 	s.mu.Lock()
 	_, isDuplicate := s.open[c.id]
@@ -89,15 +95,14 @@ func (s *commandStream) Take(kind wire.Kind, content []byte) error {
 	if isDuplicate {
 		return fmt.Errorf("%w: the id %d is already in flight", wire.ErrFrame, w.ID)
 	}
-	s.stream.Begin(c.bytes)
+	s.stream.Begin(len(c.body))
 	if s.stream.Stopping() {
 		c.settle(nil, nil, streams.Stopping(s.server.Endpoint))
 		return nil
 	}
-	caller, err := s.stream.Caller.Caller(s.stream.Context, s.server.Logins, s.stream.Now)
-	if err != nil {
-		s.server.store.AuditRefusal(caller, w.Body, err)
-		c.settle(nil, nil, err)
+	if loginErr != nil {
+		s.server.store.AuditRefusal(caller, w.Body, loginErr)
+		c.settle(nil, nil, loginErr)
 		return nil
 	}
 	r, err := s.server.store.CheckStreamed(store.Call{Caller: caller, Key: c.key, Timeout: timeout}, w.Body)
@@ -106,7 +111,7 @@ func (s *commandStream) Take(kind wire.Kind, content []byte) error {
 		return nil
 	}
 	s.batch = append(s.batch, store.Submission{Request: r, Ticks: s.server.Settings.TicksUntil(timeout),
-		Receiver: c})
+		Receiver: c, Turn: &c.turn})
 	if len(s.batch) >= maxBatch {
 		s.Flush()
 	}
@@ -138,9 +143,17 @@ func (c *streamedCommand) settle(settled *paxos.Settled, err, refusal error) {
 		c.settled = *settled
 		s.results.Keep(&c.settled)
 	}
-	s.settled = append(s.settled, c)
+	s.addSettled(c)
 	s.mu.Unlock()
 	s.stream.Ready()
+}
+
+// addSettled queues a command for Answer. The caller must hold s.mu.
+func (s *commandStream) addSettled(c *streamedCommand) {
+	if len(s.settled) == 0 {
+		s.firstSettled = time.Now()
+	}
+	s.settled = append(s.settled, c)
 }
 
 // Overdue implements streams.Handler. It settles the commands whose deadline has passed, with a timeout.
@@ -150,7 +163,7 @@ func (s *commandStream) Overdue(now time.Time) {
 	for _, c := range s.open {
 		if !c.isSettled && now.After(c.deadline) {
 			c.isSettled, c.timedOut, c.err = true, true, context.DeadlineExceeded
-			s.settled = append(s.settled, c)
+			s.addSettled(c)
 		}
 	}
 }
@@ -159,7 +172,7 @@ func (s *commandStream) Overdue(now time.Time) {
 // timed out, because the loop no longer refers to it.
 func (s *commandStream) Answer(out *streams.Output) {
 	s.mu.Lock()
-	settled := s.settled
+	settled, firstSettled := s.settled, s.firstSettled
 	s.settled = s.spare[:0]
 	s.mu.Unlock()
 	if len(settled) == 0 {
@@ -169,9 +182,10 @@ func (s *commandStream) Answer(out *streams.Output) {
 	now, bytes := time.Now(), 0
 	for _, c := range settled {
 		c.appendAnswer(out, now)
+		c.reportIfSlow(firstSettled, now)
 		out.WriteIfFull()
 		s.results.Drop(&c.settled)
-		bytes += c.bytes
+		bytes += len(c.body)
 	}
 	s.mu.Lock()
 	for _, c := range settled {
@@ -181,7 +195,7 @@ func (s *commandStream) Answer(out *streams.Output) {
 	s.stream.End(len(settled), bytes)
 	for i, c := range settled {
 		settled[i] = nil
-		if !c.timedOut {
+		if c.body = nil; !c.timedOut {
 			streamedCommands.Put(c)
 		}
 	}
@@ -214,4 +228,18 @@ func (c *streamedCommand) appendAnswer(out *streams.Output, now time.Time) {
 		text = []byte(`{"type":"urn:paxos:internal","status":500,"detail":"the problem cannot be encoded as JSON"}`)
 	}
 	out.B = wire.AppendRefused(out.B, c.id, text)
+}
+
+// reportIfSlow passes a slow command to the slow log. Its answer has waited to be sent since about the time settled.
+func (c *streamedCommand) reportIfSlow(settled, now time.Time) {
+	s, took := c.stream.server, now.Sub(c.begun)
+	if !s.Node.Slow.IsSlow(took) {
+		return
+	}
+	var spent timing.Durations
+	spent[timing.Turn], spent[timing.Learner] = time.Duration(c.turn.Load()), s.store.LearnerTime(&c.settled)
+	spent[timing.Sending] = max(min(now.Sub(settled), took-spent.Total()), 0)
+	spent[timing.Quorum] = max(took-spent.Total(), 0)
+	s.Node.ReportSlow(c.caller, timing.Summary{Took: took, Spent: spent, Command: c.body, Received: int64(len(c.body)),
+		Sent: int64(len(c.settled.Outcome.Result))}, "stream", "")
 }

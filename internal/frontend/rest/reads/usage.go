@@ -1,0 +1,61 @@
+package reads
+
+import (
+	"net/http"
+
+	"github.com/gin-gonic/gin"
+
+	"paxos/client/api"
+	"paxos/internal/kv"
+	"paxos/internal/node/httpio"
+	"paxos/internal/store"
+	"paxos/internal/store/storeio"
+	"paxos/paxos"
+)
+
+// GetQuotas answers GET /quotas: the quotas whose keys the caller may read.
+func (s *Server) GetQuotas(c *gin.Context) error {
+	view, _, err := s.state(c)
+	if err != nil {
+		return err
+	}
+	out := api.Quotas{Quotas: []api.QuotaUsage{}}
+	for _, q := range view.Quotas() {
+		out.Quotas = append(out.Quotas, api.QuotaUsage{Prefix: q.Prefix, Used: usageOf(q.Usage),
+			Quota: api.Quota{Label: q.Label, Bytes: paxos.Number(q.Bytes), Keys: paxos.Number(q.Keys)}})
+	}
+	return storeio.Reply(c, http.StatusOK, out)
+}
+
+// GetUsage answers GET /usage/PREFIX: what the prefix holds, and the largest names below it.
+func (s *Server) GetUsage(c *gin.Context) error {
+	prefix, limit, err := s.ParseUsage(c)
+	if err != nil {
+		return err
+	}
+	view, _, err := s.state(c)
+	if err != nil {
+		return err
+	}
+	var report kv.UsageReport
+	err = httpio.TicketOf(c).Work(c.Request.Context(), func() error {
+		var fail *kv.Failure
+		if report, fail = view.Usage(prefix, limit); fail != nil {
+			return store.FailureError(fail)
+		}
+		return nil
+	})
+	if err != nil {
+		return err
+	}
+	out := api.UsageReport{Total: usageOf(report.Total), Names: report.Names, Largest: []api.NamedUsage{}}
+	for _, part := range report.Largest {
+		out.Largest = append(out.Largest,
+			api.NamedUsage{Key: part.Name, KeyBase64: api.BinaryKey(part.Name), Usage: usageOf(part.Usage)})
+	}
+	return storeio.Reply(c, http.StatusOK, out)
+}
+
+func usageOf(u kv.Usage) api.Usage {
+	return api.Usage{Keys: paxos.Number(u.Keys), Bytes: paxos.Number(u.Bytes), History: paxos.Number(u.History)}
+}

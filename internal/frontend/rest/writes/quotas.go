@@ -1,0 +1,63 @@
+package writes
+
+import (
+	"errors"
+	"fmt"
+	"math"
+	"net/http"
+
+	"github.com/gin-gonic/gin"
+
+	"paxos/client/api"
+	"paxos/internal/kv"
+	"paxos/internal/node/httpbase"
+	"paxos/internal/node/httpio"
+	"paxos/internal/store"
+	"paxos/internal/store/storeio"
+	"paxos/paxos"
+)
+
+const quotaHint = `for example PUT /quotas/team-b/ with {"bytes":"2147483648","keys":"100000","label":"b"}`
+
+// PutQuota answers PUT /quotas/PREFIX.
+func (s *Server) PutQuota(c *gin.Context) error {
+	var q api.Quota
+	if err := httpio.ReadJSON(c, httpbase.SmallRequestBytes, &q, quotaHint); err != nil {
+		return err
+	}
+	if q.Bytes == 0 || max(q.Bytes, q.Keys) > math.MaxInt {
+		return httpio.BadRequest(errors.New(`the field "bytes" is needed, and numbers are below 2^63`), quotaHint)
+	}
+	return s.changeQuota(c, func(prefix string) any {
+		return kv.Quota{Prefix: prefix, Label: q.Label, Bytes: int(q.Bytes), Keys: int(q.Keys)}
+	})
+}
+
+// DeleteQuota answers DELETE /quotas/PREFIX.
+func (s *Server) DeleteQuota(c *gin.Context) error {
+	return s.changeQuota(c, func(prefix string) any { return kv.RemoveQuota{Prefix: prefix} })
+}
+
+func (s *Server) changeQuota(c *gin.Context, command func(prefix string) any) error {
+	prefix, err := s.PathKey(c)
+	if err == nil && prefix == "" {
+		err = errors.New("a quota needs a prefix; --state-limit-bytes bounds the whole store")
+	}
+	if err != nil {
+		return httpio.BadRequest(err, quotaHint)
+	}
+	call, err := s.parseUnconditional(c, quotaHint)
+	if err != nil {
+		return err
+	}
+	if version := s.store.Version(); version < paxos.QuotaVersion { // older learners would stop at these commands
+		return store.FailureError(&kv.Failure{Code: kv.FailVersion,
+			Detail: fmt.Sprintf("quotas need cluster version %d, and the cluster has %d", paxos.QuotaVersion, version)})
+	}
+	result, err := s.store.Do(c.Request.Context(), call, command(prefix))
+	if err != nil {
+		return err
+	}
+	return storeio.Reply(c, http.StatusOK, api.Written{Revision: paxos.Number(result.Revision), Succeeded: true,
+		Command: s.commandInfo(result.Command)})
+}
