@@ -72,7 +72,7 @@ func TestEveryCommandHasHelpExamplesAndExitCodes(t *testing.T) {
 func TestCommandsThatPrintTakeAnOutputFormat(t *testing.T) {
 	visitCommands(newRoot(&cli.Env{}), func(cmd *cobra.Command) {
 		noOutput := []string{"paxosctl local", "paxosctl local down", "paxosctl lease", "paxosctl certs",
-			"paxosctl auth",
+			"paxosctl auth", "paxosctl quota",
 			"paxosctl user", "paxosctl member", "paxosctl role", "paxosctl logout", "paxosctl service"}
 		if has := cmd.Flags().Lookup("output") != nil; has == slices.Contains(noOutput, cmd.CommandPath()) {
 			t.Errorf("%s: has -o: %v", cmd.CommandPath(), has)

@@ -178,15 +178,15 @@ plugin kubectl paxos, and --kube is the default.`,
 		"values": {keys.Send(env), keys.Read(env), keys.Outcome(env), keys.Burn(env), keys.Propose(env),
 			inspect.Responses(env)},
 		"keys": {keys.Put(env), keys.Get(env), keys.Del(env), keys.CAS(env), keys.Incr(env), keys.Append(env),
-			keys.Txn(env), keys.Watch(env), keys.Compact(env),
+			keys.Txn(env), keys.Watch(env), keys.Compact(env), auth.Usage(env),
 			transfer.Export(env), transfer.Import(env, backup.LoadEtcd)},
 		"leases": {keys.Lease(env), keys.Lock(env), keys.Elect(env), keys.Service(env)},
 		"nodes": {member.Init(env), backup.Restore(env), inspect.Status(env), inspect.Explain(env), inspect.Leader(env),
 			inspect.Members(env), member.Command(env),
-			backup.Recover(env), inspect.Logs(env),
+			backup.Recover(env), inspect.Logs(env), inspect.Slow(env),
 			inspect.Audit(env), bench.Command(env), backup.Command(env)},
 		"security": {auth.Login(env), auth.Logout(env), auth.Command(env), auth.User(env), auth.Role(env),
-			auth.Certs(&env.Printer), auth.LowerTLS(env)},
+			auth.Quota(env), auth.Certs(&env.Printer), auth.LowerTLS(env)},
 	} {
 		for _, v := range commands {
 			v.GroupID = group

@@ -126,6 +126,8 @@ var alertCases = map[string]alertCase{
 		map[string]float64{"PaxosDiskFull": 1, "PaxosDiskNearlyFull": .9}},
 	"a nearly full state": {withMetric("paxos_state_used_ratio", constant(.95), "learner1"),
 		map[string]float64{"PaxosStateNearlyFull": .95}},
+	"a nearly full quota": {withMetric("paxos_quota_used_ratio", constant(.8), "learner1"),
+		map[string]float64{"PaxosQuotaNearlyFull": .8}},
 	"a damaged pack": {withMetric("paxos_pack_flaws_total", constant(1), "learner1"),
 		map[string]float64{"PaxosPackDamaged": 1}},
 	"lost values": {withMetric("paxos_lost_keys", constant(2), "learner1"), map[string]float64{"PaxosValuesLost": 2}},

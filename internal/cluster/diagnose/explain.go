@@ -28,6 +28,8 @@ type Explanation struct {
 	Lists []acceptorList `json:"acceptor_lists,omitempty"`
 	// Strangers lists the processes of other clusters that nodes have recently seen in gossip.
 	Strangers []stranger `json:"strangers,omitempty"`
+	// Usage is set by the caller of Explain; see NeedsUsage.
+	Usage Usage `json:"usage,omitzero"`
 
 	platform Platform
 	// formation is set if the cluster is not initialised, or has lost its disks.

@@ -28,6 +28,7 @@ func (e *Explanation) Rows(row func(...any)) {
 	e.listRows(row)
 	e.strangerRows(row)
 	e.callerRows(row)
+	e.usageRows(row)
 	e.archiveRows(row, time.Now())
 	for _, n := range e.Clients {
 		if n.Health != nil && n.Health.Discovery != "" {

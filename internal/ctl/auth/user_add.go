@@ -20,6 +20,8 @@ type userAddCmd struct {
 	env      *cli.Env
 	password *string
 	prefixes []string
+	quota    string
+	limit    client.Quota // quota, parsed
 	all      bool
 	replace  bool
 }
@@ -29,13 +31,24 @@ func userAdd(env *cli.Env) *cobra.Command {
 		Long: `With --prefix or --all it also gives the user a role of the same name, which may read and write those
 keys. Otherwise the user has no rights. Exit code 4: the user exists, or that role has other rights.`,
 		Example: "  paxosctl user add app --prefix app/\n  paxosctl user add alice --new-password-file secret\n" +
-			"  paxosctl user add alice --no-password"}
+			"  paxosctl user add alice --no-password\n  paxosctl user add team-b --prefix /team-b/ --quota 2GiB"}
 	a := &userAddCmd{env: env}
 	cmd.Flags().StringArrayVar(&a.prefixes, "prefix", nil, "let the user read and write these keys; may be repeated")
 	cmd.Flags().BoolVar(&a.all, "all", false, "let the user read and write all keys")
 	cmd.Flags().BoolVar(&a.replace, "replace", false,
 		"if the user exists, replace the password, and the rights of that role")
+	cmd.Flags().StringVar(&a.quota, "quota", "", "also set the quota of the one --prefix, such as 2GiB")
 	cli.Exclusive(cmd, "prefix", "all")
+	cmd.Args = cobra.MatchAll(cmd.Args, func(cmd *cobra.Command, _ []string) (err error) {
+		switch {
+		case !cmd.Flags().Changed("quota"):
+		case len(a.prefixes) != 1:
+			err = exit.Usagef("--quota needs exactly one --prefix; paxosctl quota set adds the quotas of others")
+		default:
+			a.limit, err = parseQuota(a.prefixes[0], a.quota, "")
+		}
+		return err
+	})
 	a.password = newPasswordFlags(env, cmd)
 	return changeCommand(env, cmd, "user %s is added", a.run)
 }
@@ -59,6 +72,12 @@ func (a *userAddCmd) run(ctx context.Context, p *cli.Cluster, args []string) (ch
 	}
 	if err != nil || len(rights) == 0 {
 		return changed, err
+	}
+	if a.quota != "" { // before the rights, so that the user can never write without it
+		if _, err := setQuota(ctx, a.env, p, a.prefixes[0], a.limit); err != nil {
+			a.env.Warn("user %s is added, but has no new rights; repeat the command with --replace", human.Cell(name))
+			return changed, err
+		}
 	}
 	if err := setRole(ctx, p, name, rights); err != nil {
 		return changed, err

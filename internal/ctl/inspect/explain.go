@@ -7,6 +7,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"paxos/client"
 	"paxos/internal/base/exit"
 	"paxos/internal/base/human"
 	"paxos/internal/cluster/diagnose"
@@ -44,6 +45,9 @@ is unreachable. Exit code 2: the API server denies access to the nodes.`,
 		for i, r := range e.Remedies {
 			e.Remedies[i].Command = env.AddClusterFlags(r.Command)
 		}
+		if e.NeedsUsage() {
+			e.Usage = usageOf(ctx, p, e.IsFull())
+		}
 		if err := env.Print(e, e.Rows); err != nil {
 			return err
 		}
@@ -56,6 +60,18 @@ is unreachable. Exit code 2: the API server denies access to the nodes.`,
 		return nil
 	})
 	return cmd
+}
+
+// usageOf returns the quotas and, for a full store, the largest prefixes. It leaves out what the caller may not read.
+func usageOf(ctx context.Context, p *cli.Cluster, isFull bool) (u diagnose.Usage) {
+	const largest = 3
+	ctx, cancel := context.WithTimeout(ctx, 2*p.AnswerTimeout())
+	defer cancel()
+	quotas, _ := p.Quotas(ctx, client.Stale)
+	if u.Quotas = quotas.Quotas; isFull {
+		u.Report, _ = p.Usage(ctx, "", largest, client.Stale)
+	}
+	return u
 }
 
 // checkCanStop returns an error if stopping the named acceptors or machines would leave no quorum, or would keep the

@@ -208,6 +208,17 @@ groups:
           summary: 'The state of {{ $labels.node }} fills'
           description: 'The state takes {{ $value | humanizePercentage }} of its limit, in memory or on disk.'
           runbook: docs/operate/monitoring.md#paxosstatenearlyfull
+      - alert: PaxosQuotaNearlyFull
+        expr: >-
+          max by (namespace, cluster, quota) (paxos_quota_used_ratio
+            unless on (namespace, cluster, node) (paxos_outside == 1)) >= 0.8
+        for: 5m
+        labels:
+          severity: warning
+        annotations:
+          summary: 'The quota {{ $labels.quota }} fills'
+          description: 'Its prefix uses {{ $value | humanizePercentage }} of it. At 100 %, new keys are refused.'
+          runbook: docs/operate/monitoring.md#paxosquotanearlyfull
       - alert: PaxosPackDamaged
         expr: >-
           max_over_time(paxos_pack_flaws_total[1h]) > 0

@@ -120,6 +120,17 @@ test('a value is sent with the keyboard, and replayed, in Portuguese and without
   await page.close();
 });
 
+test('the Keys view shows the usage and the quota of a prefix', async () => {
+  await fetch(`${at(6001)}/quotas/tenant/`, { method: 'PUT', body: '{"bytes":"1048576"}' });
+  await put('tenant/folder/k', 'v');
+  const page = await cluster.open('keys?prefix=tenant/');
+  await page.getByText('Usage and quotas').click();
+  await page.getByText('of a quota of').waitFor();
+  await page.getByRole('row', { name: /tenant\/folder\/\s+1\s+336/ }).waitFor();
+  assert.deepEqual(await inspect(page, 'usage'), []);
+  await page.close();
+});
+
 test('an edit does not overwrite somebody else\'s change, and deleting asks first', async () => {
   await put('edit/me', 'first');
   const page = await cluster.open('keys?prefix=edit/&key=edit/me');

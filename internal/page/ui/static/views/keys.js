@@ -12,6 +12,7 @@ import { loaded } from '../parts/failure.js';
 import { Inline } from '../parts/text.js';
 import { NewKey } from './editor.js';
 import { KeyPanel } from './key.js';
+import { UsagePanel } from './usage.js';
 
 /** @typedef {{prefix: string, start: string, search: string}} Listing */
 
@@ -81,7 +82,8 @@ export function KeysView({ query }) {
         <button>${t('keys.search')}</button>
       </form>
       ${limited ? html`<${Readable} permissions=${readable} />`
-        : html`<${KeyList} listing=${{ prefix, start, search }} selected=${key} />`}
+        : html`<${KeyList} listing=${{ prefix, start, search }} selected=${key} />
+          <${UsagePanel} prefix=${prefix} />`}
     </section>
     ${key ? html`<${KeyPanel} key=${key} name=${key} closed=${address({ prefix, start, search })} />`
       : html`<${NewKey} key=${prefix} prefix=${prefix}
