@@ -261,7 +261,7 @@ part_overload() {
   need_hosts
   need_forge kube-apiserver:kubernetes-server=1.34.3
   long_tests ./test/cluster -run '^TestOverloadSearch$' -scenarios 100
-  long_tests -run '^TestOverload$' ./test/integration
+  long_tests -run '^Test(Overload|TenantIsNotHurtByAnother)$' ./test/integration
 }
 
 further memory

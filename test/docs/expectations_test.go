@@ -47,7 +47,7 @@ func (c *cluster) rewriteLine(line string) string {
 
 var (
 	localPort       = regexp.MustCompile(`127\.0\.0\.1:[0-9]+`)
-	asksNewPassword = regexp.MustCompile(`^paxosctl user (add|passwd) \w+( --prefix \S+)?$`)
+	asksNewPassword = regexp.MustCompile(`^paxosctl user (add|passwd) [\w-]+( --prefix \S+)?( --quota \S+)?$`)
 	asksPassword    = regexp.MustCompile(`^paxosctl login \w+$`)
 	otherMachine    = regexp.MustCompile(`10\.0\.0\.1([1-3]):4001`)
 )
@@ -167,6 +167,7 @@ var expectations = []expectation{
 		after: "rm certs/m?.*"},
 	{page: cliPage, line: "paxosctl certs init", before: "rm -rf certs"},
 	{page: cliPage, line: "paxosctl certs renew --forget", before: "paxosctl certs renew"},
+	{page: cliPage, line: "paxosctl quota remove /team-b/", before: "paxosctl quota set /team-b/ 4GiB"},
 	{page: cliPage, line: "paxosctl role add reports", before: "paxosctl role delete reports || true"},
 	{page: cliPage, line: "paxosctl role delete reports", after: "paxosctl role add reports"},
 	{page: cliPage, line: "paxosctl user add alice", before: "paxosctl user delete alice || true"},

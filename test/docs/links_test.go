@@ -11,6 +11,7 @@ import (
 	"strings"
 	"testing"
 
+	"paxos/internal/kv"
 	"paxos/internal/node/serve"
 )
 
@@ -214,6 +215,8 @@ func TestEveryProblemIsDocumented(t *testing.T) {
 		}
 	}
 	delete(returned, string(serve.Behind)) // httpbase.Problem returns not-applied-yet for it
+	delete(returned, kv.FailQuota)         // reported as disk-full
+	delete(returned, kv.FailSlowed)        // reported as overloaded
 	for kind := range returned {
 		if !listed[kind] {
 			t.Errorf("docs/reference/api.md does not list urn:paxos:%s", kind)

@@ -34,24 +34,28 @@ type apiServer struct {
 	httpClient *http.Client
 }
 
+// apiServerFlags returns the flags that every API server needs. Its files are in dir, and its token is "secret".
+func apiServerFlags(t *testing.T, dir string) []string {
+	key, err := rsa.GenerateKey(rand.Reader, 2048)
+	testutil.Must(t, err)
+	keyFile, tokens := filepath.Join(dir, "key"), filepath.Join(dir, "tokens")
+	block := &pem.Block{Type: "RSA PRIVATE KEY", Bytes: x509.MarshalPKCS1PrivateKey(key)}
+	testutil.Must(t, os.WriteFile(keyFile, pem.EncodeToMemory(block), 0o600),
+		os.WriteFile(tokens, []byte("secret,admin,1,system:masters\n"), 0o600))
+	return []string{"--cert-dir=" + dir, "--token-auth-file=" + tokens, "--service-account-issuer=test",
+		"--service-account-key-file=" + keyFile, "--service-account-signing-key-file=" + keyFile,
+		"--service-cluster-ip-range=10.96.0.0/24"}
+}
+
 func newAPIServer(c *hostCluster) *apiServer {
 	h, dir := c.hosts[1], c.t.TempDir()
-	key, err := rsa.GenerateKey(rand.Reader, 2048)
-	testutil.Must(c.t, err)
-	keyFile, tokens, ip := filepath.Join(dir, "key"), filepath.Join(dir, "tokens"), c.network.Address(h.Name).String()
-	block := &pem.Block{Type: "RSA PRIVATE KEY", Bytes: x509.MarshalPKCS1PrivateKey(key)}
-	testutil.Must(c.t, os.WriteFile(keyFile, pem.EncodeToMemory(block), 0o600),
-		os.WriteFile(tokens, []byte("secret,admin,1,system:masters\n"), 0o600))
+	ip := c.network.Address(h.Name).String()
+	flags := append(apiServerFlags(c.t, dir), "--etcd-servers=http://"+h.Etcd, "--advertise-address="+ip)
 	a := &apiServer{hostCluster: c, address: "https://" + ip + ":6443",
 		httpClient: &http.Client{Transport: &http.Transport{
 			DialContext: c.network.Dial, TLSClientConfig: &tls.Config{InsecureSkipVerify: true}}}}
 	a.process.Log = filepath.Join(dir, "log")
-	a.process.Command = func() *exec.Cmd {
-		return c.network.Command(c.t.Context(), h.Name, "kube-apiserver", "--etcd-servers=http://"+h.Etcd,
-			"--advertise-address="+ip, "--cert-dir="+dir, "--token-auth-file="+tokens,
-			"--service-account-issuer=test", "--service-account-key-file="+keyFile,
-			"--service-account-signing-key-file="+keyFile, "--service-cluster-ip-range=10.96.0.0/24")
-	}
+	a.process.Command = func() *exec.Cmd { return c.network.Command(c.t.Context(), h.Name, "kube-apiserver", flags...) }
 	c.t.Cleanup(func() {
 		if testutil.Must(c.t, a.process.End(syscall.SIGKILL)); c.t.Failed() {
 			c.t.Log(a.process.LastLines())

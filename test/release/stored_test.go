@@ -258,7 +258,7 @@ func (m *mixedCluster) fill() {
 		many = append(many, fmt.Sprintf("PUT /kv/many/%d - %d", i%3, i))
 	}
 	m.sendRequests(many[:100])
-	m.sendRequests(undoRequests("in-a-snapshot"))
+	m.sendRequests(slices.Concat(undoRequests("in-a-snapshot"), quotaRequests("dir/", "b1")))
 	m.sendRequests(many[100:])
 	m.stop()
 	m.addFlags(fmt.Sprint("--state-limit-bytes=", journalLimit.Bytes))
@@ -269,7 +269,14 @@ func (m *mixedCluster) fill() {
 	m.proposeOwners(4)
 	m.proposeConditional(6, journalKey)
 	m.proposeFrontEndCommands(2, "in the journal")
-	m.sendRequests(undoRequests("in-the-journal"))
+	m.sendRequests(slices.Concat(undoRequests("in-the-journal"), quotaRequests("many/", "b2")))
+}
+
+// quotaRequests returns the requests that paxos.QuotaVersion added or changed. The lease gets an owner.
+func quotaRequests(prefix, lease string) []string {
+	return []string{`PUT /quotas/removed/ - {"bytes":"1024"}`, `PUT /quotas/` + prefix + ` - {"bytes":"99999","keys":"9"}`,
+		`DELETE /quotas/removed/ - `, `PUT /kv/` + prefix + `1 - counted`, `PUT /kv/` + prefix + `1 - counted again`,
+		`POST /lease - {"ttl":"8760h","lease":"00000000000000` + lease + `"}`}
 }
 
 // undoRequests returns the requests that the cluster version paxos.UndoVersion added: one makes the revision jump
@@ -333,7 +340,7 @@ func (m *mixedCluster) storedQueries() (list []string) {
 	stale := "consistency=stale"
 	list = []string{"/kv/?prefix&" + stale, "/get-values", "/lease?" + stale, "/lock/printer?" + stale,
 		"/lock/free?" + stale, "/election/chair?" + stale, "/auth?" + stale, "/auth/users/ann?" + stale,
-		"/auth/roles/dir?" + stale}
+		"/auth/roles/dir?" + stale, "/quotas?" + stale}
 	for _, id := range []string{"a1", "a2", "a3"} {
 		list = append(list, "/lease/00000000000000"+id+"?"+stale)
 	}

@@ -85,6 +85,7 @@ func (k *systemFactory) newSystem(ctx context.Context, name string) (system.Syst
 func (k *systemFactory) systemForCell(ctx context.Context, c report.Cell) (system.System, error) {
 	name, onMachines := strings.CutSuffix(c.System, report.OnMachines)
 	name, isSecure := strings.CutSuffix(name, etcd.Secure)
+	name, hasQuotas := strings.CutSuffix(name, etcd.WithQuotas)
 	if name == "consul" {
 		return etcd.ConsulMachines()
 	}
@@ -93,7 +94,7 @@ func (k *systemFactory) systemForCell(ctx context.Context, c report.Cell) (syste
 		return sys, err
 	}
 	options := etcd.Options{Delay: time.Duration(c.Delay) * time.Millisecond, IsSecure: isSecure,
-		HasConsul: c.Protocol == sweep.Consul}
+		HasConsul: c.Protocol == sweep.Consul, HasQuotas: hasQuotas}
 	if o, ours := sys.(*system.Ours); ours {
 		return etcd.OurMachines(o.Program, o.Args, options), nil
 	}

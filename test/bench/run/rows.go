@@ -159,6 +159,8 @@ func otherRows() []rowSpec {
 			users: fullLoad, ours: ourSecure, peers: etcdSecure, bound: 3, stretch: 6},
 		{name: "secure-gets", description: "the same gets, with TLS and users on both sides", op: load.Get,
 			users: fullLoad, ours: ourSecure, peers: etcdSecure, bound: 3, stretch: 6},
+		{name: "quota-puts", description: "the same puts under 1,000 quotas, against none", op: load.Put,
+			users: fullLoad, ours: "paxos" + etcd.WithQuotas + report.OnMachines + " client", peers: ourClient},
 		{name: "rest-puts", description: "puts of 510 callers over REST, against etcd's JSON gateway", op: load.Put,
 			users: fullLoad, ours: ourREST, peers: etcdGateway, bound: 3, stretch: 4},
 		{name: "rest-gets", description: "gets of 510 callers over REST, against etcd's JSON gateway", op: load.Get,

@@ -40,6 +40,7 @@ const (
 type Options struct {
 	Delay     time.Duration // between two machines, one way
 	HasConsul bool          // our machines serve Consul's API and DNS
+	HasQuotas bool          // our cluster has a quota for each caller's keys; see WithQuotas
 	IsSecure  bool          // all connections use TLS, and callers log in as a user
 }
 
@@ -134,7 +135,10 @@ func (m *paxosMachines) Start(ctx context.Context, dir string) (err error) {
 			args[i] = append(args[i], m.credentials.ourFlags(name)...)
 		}
 	}
-	if err := m.Run(ctx, dir, args, m.initialize); err != nil || !m.options.IsSecure {
+	if err = m.Run(ctx, dir, args, m.initialize); err == nil && m.options.HasQuotas {
+		err = setQuotas(ctx, m.Network)
+	}
+	if err != nil || !m.options.IsSecure {
 		return err
 	}
 	return m.credentials.logIn(ctx, m.Network)
