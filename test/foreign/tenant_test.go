@@ -27,8 +27,8 @@ func passwordFile(t *testing.T, user string) string {
 func (m *migration) addTenants(cluster *local.Cluster, names ...string) (tenants []*clientv3.Client) {
 	address := cluster.NodesWithRole(paxos.ClientRole)[0].Etcd
 	for _, name := range names {
-		mustOutput(m.t, buildProgram(m.t, "paxosctl"), "user", "add", name, "--prefix", "/"+name+"/", "--quota", "64MiB",
-			"--new-password-file", passwordFile(m.t, name), "--data", cluster.Dir())
+		mustOutput(m.t, buildProgram(m.t, "paxosctl"), "user", "add", name, "--prefix", "/"+name+"/",
+			"--quota", "64MiB", "--new-password-file", passwordFile(m.t, name), "--data", cluster.Dir())
 	}
 	c := connectEtcd(m.t, address)
 	m.must(c.UserAdd(m.ctx, "root", passwordOf("root")))
@@ -77,9 +77,8 @@ func TestTenantMovesInWhileAnotherWrites(t *testing.T) {
 	if resumed.CompactRevision == 0 {
 		t.Errorf("a watcher from before the move gets %+v, want a compaction", resumed)
 	}
-	for range 2 * ttl {
+	for end := time.Now().Add(2 * ttl * time.Second); time.Now().Before(end); time.Sleep(time.Second) {
 		m.must(b.KeepAliveOnce(m.ctx, lease.ID))
-		time.Sleep(time.Second)
 	}
 	load.Stop()
 	listed, err := b.Get(m.ctx, "/team-b/", clientv3.WithPrefix())

@@ -161,7 +161,14 @@ func (a *tenant) misbehave(load *harness.Load) {
 	// Refusals are expected here.
 	load.Go(func(n int) error { _ = a.write(http.MethodPut, "fill0", n, objectBytes); return nil })
 	program := a.StoreWith(nil, client.WithTLSFiles(a.files))
-	load.Go(func(int) error { _, _ = program.Range(a.t.Context(), client.Prefix("/b/")); return nil })
+	load.Go(func(int) error {
+		for _, err := range program.Range(a.t.Context(), client.Prefix("/b/")) {
+			if err != nil {
+				break
+			}
+		}
+		return nil
+	})
 }
 
 const maxTenantConnections = 600
