@@ -55,13 +55,28 @@ func TestQuotaCommandsRefuseBadInput(t *testing.T) {
 	runWithoutTLS(t, func(_ *testing.T, c *driver) {
 		c.mustCtl("quota set /b/ 1MB")
 		for _, line := range []string{"quota set /c/ much", "quota set /c/ 2", "quota set /c/ 1MB --label a/b",
-			"quota set /c/ 9EiB", "user add c --no-password --quota 1MB", "usage a b", "slow --limit 0"} {
+			"quota set /c/ 9EiB", "quota set /c/ 1,5GiB", "user add c --no-password --quota 1MB", "usage a b",
+			"slow --limit 0"} {
 			c.wantOutput(line, exit.Usage)
 		}
 		c.wantOutput("quota set /b/c/ 1MB", exit.Conflict, `overlaps the quota of "/b/"`)
 		c.wantOutput("quota remove /c/", exit.NotFound, "has no quota")
-		c.wantOutput("user add c --no-password --prefix /b/c/ --quota 1MB", exit.Conflict, "--replace")
-		c.wantOutput("role get c", exit.NotFound)
+		c.wantOutput("user add c --no-password --prefix /b/c/ --quota 1MB", exit.Conflict, "overlaps")
+		c.wantOutput("user add c --no-password --prefix /b/ --quota 2MB", exit.Conflict, "has a quota of")
+		c.wantOutput("user get c", exit.NotFound)
+	})
+}
+
+func TestResizedQuotaKeepsItsLimitOnKeys(t *testing.T) {
+	runWithoutTLS(t, func(_ *testing.T, c *driver) {
+		c.mustCtl("quota set b/ 1MiB --keys 1")
+		c.mustCtl("quota set b/ 2MiB")
+		c.mustCtl("user add b --no-password --prefix b/ --quota 3MiB --replace")
+		c.wantOutput("quota list", exit.OK, "of 3.0 MiB", "0 of 1")
+		file := c.tempFile(`{"key":"b/1","value":"v"}` + "\n" + `{"key":"b/2","value":"v"}` + "\n")
+		if code, out := c.ctl("import " + file); code == exit.OK || !strings.Contains(out, "raise the quota") {
+			c.t.Errorf("an import beyond the quota exits with %d: %s", code, out)
+		}
 	})
 }
 

@@ -3,6 +3,7 @@ package auth
 import (
 	"context"
 	"fmt"
+	"strings"
 
 	"github.com/dustin/go-humanize"
 	"github.com/spf13/cobra"
@@ -39,7 +40,7 @@ func quotaSet(env *cli.Env) *cobra.Command {
 		Long: `SIZE is a number of bytes, such as 500MB or 2GiB. A key counts its name, its value and 320 bytes. Exit
 code 4: the prefix overlaps that of another quota, or the label is taken.`,
 		Example: "  paxosctl quota set /team-b/ 4GiB\n  paxosctl quota set /team-b/ 4GiB --keys 100000 --label b"}
-	keys := cmd.Flags().Uint64("keys", 0, "also allow only this many keys; 0: any number")
+	keys := cmd.Flags().Uint64("keys", 0, "also allow only this many keys; 0: any number (default: as before, or 0)")
 	label := cmd.Flags().String("label", "",
 		"the quota's name in metrics and alerts, which anybody can read (default: as before, or quota-N)")
 	var quota client.Quota
@@ -50,6 +51,13 @@ code 4: the prefix overlaps that of another quota, or the label is taken.`,
 	})
 	return changeCommand(env, cmd, "the quota of %s is %s",
 		func(ctx context.Context, p *cli.Cluster, args []string) (client.UsersChanged, error) {
+			if !cmd.Flags().Changed("keys") {
+				old, err := overlappingQuota(ctx, p, args[0])
+				if err != nil {
+					return client.UsersChanged{}, err
+				}
+				quota.Keys = old.Keys
+			}
 			return setQuota(ctx, env, p, args[0], quota)
 		})
 }
@@ -60,13 +68,24 @@ func parseQuota(prefix, size, label string) (client.Quota, error) {
 		return client.Quota{}, exit.Usagef("the prefix is empty: is a variable not set?")
 	}
 	bytes, err := humanize.ParseBytes(size)
-	if err != nil || bytes > kv.MaxQuotaBytes {
-		return client.Quota{}, exit.Usagef("%q is not a size up to 1PiB, such as 500MB or 2GiB", size)
+	if err != nil || bytes > kv.MaxQuotaBytes || strings.Contains(size, ",") { // ParseBytes reads 1,5 as 15
+		return client.Quota{}, exit.Usagef("%q is not a size up to 1PiB, such as 500MB or 1.5GiB", size)
 	}
 	if err := (kv.Quota{Prefix: prefix, Label: label, Bytes: int(bytes)}).Check(); err != nil {
 		return client.Quota{}, exit.Usagef("%v", err)
 	}
 	return client.Quota{Label: label, Bytes: paxos.Number(bytes)}, nil
+}
+
+// overlappingQuota returns a quota that bounds some keys of the prefix, or the zero value.
+func overlappingQuota(ctx context.Context, p *cli.Cluster, prefix string) (client.QuotaUsage, error) {
+	list, err := p.Quotas(ctx)
+	for _, q := range list.Quotas {
+		if strings.HasPrefix(q.Prefix, prefix) || strings.HasPrefix(prefix, q.Prefix) {
+			return q, nil
+		}
+	}
+	return client.QuotaUsage{}, err
 }
 
 // setQuota sets a quota, and warns if its prefix is beyond it already.

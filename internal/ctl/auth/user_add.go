@@ -29,7 +29,8 @@ type userAddCmd struct {
 func userAdd(env *cli.Env) *cobra.Command {
 	cmd := &cobra.Command{Use: "add NAME", Short: "Adds a user, and asks for a password.", Args: cli.ExactArgs("NAME"),
 		Long: `With --prefix or --all it also gives the user a role of the same name, which may read and write those
-keys. Otherwise the user has no rights. Exit code 4: the user exists, or that role has other rights.`,
+keys. Otherwise the user has no rights. Exit code 4: the user exists, that role has other rights, or
+the prefix has another quota.`,
 		Example: "  paxosctl user add app --prefix app/\n  paxosctl user add alice --new-password-file secret\n" +
 			"  paxosctl user add alice --no-password\n  paxosctl user add team-b --prefix /team-b/ --quota 2GiB"}
 	a := &userAddCmd{env: env}
@@ -60,6 +61,9 @@ func (a *userAddCmd) run(ctx context.Context, p *cli.Cluster, args []string) (ch
 	if err == nil && len(rights) > 0 && !a.replace {
 		err = checkExistingRole(ctx, p, name, rights)
 	}
+	if err == nil && a.quota != "" {
+		err = a.checkExistingQuota(ctx, p)
+	}
 	if err != nil {
 		return changed, err
 	}
@@ -75,8 +79,8 @@ func (a *userAddCmd) run(ctx context.Context, p *cli.Cluster, args []string) (ch
 	}
 	if a.quota != "" { // before the rights, so that the user can never write without it
 		if _, err := setQuota(ctx, a.env, p, a.prefixes[0], a.limit); err != nil {
-			a.env.Warn("user %s is added, but has no new rights; repeat the command with --replace", human.Cell(name))
-			return changed, err
+			return changed, exit.Errorf(exit.Failure, "once the quota can be set, repeat the command with --replace",
+				"user %s has the password, but no new rights or quota: %s", human.Cell(name), cli.Sentence(err))
 		}
 	}
 	if err := setRole(ctx, p, name, rights); err != nil {
@@ -102,6 +106,24 @@ func (a *userAddCmd) rights(name string) (rights []client.Permission, _ error) {
 		rights = append(rights, client.Permission{Key: prefix, Prefix: true, Access: "readwrite"})
 	}
 	return rights, nil
+}
+
+// checkExistingQuota fails if the new quota would overlap another one, or resize one without --replace. It keeps the
+// limit on keys of a quota that is replaced.
+func (a *userAddCmd) checkExistingQuota(ctx context.Context, p *cli.Cluster) error {
+	old, err := overlappingQuota(ctx, p, a.prefixes[0])
+	switch {
+	case old.Prefix == "":
+		return err
+	case old.Prefix != a.prefixes[0]:
+		return exit.Errorf(exit.Conflict, "nothing was changed; choose another prefix, or leave out --quota",
+			"%s overlaps the quota of %s", human.Cell(a.prefixes[0]), human.Cell(old.Prefix))
+	case old.Bytes != a.limit.Bytes && !a.replace:
+		return exit.Errorf(exit.Conflict, "nothing was changed; choose another prefix, or leave out --quota to share it",
+			"%s has a quota of %s already", human.Cell(old.Prefix), size(old.Bytes))
+	}
+	a.limit.Keys = old.Keys
+	return nil
 }
 
 // setRole creates a role if it is missing, and replaces its rights.

@@ -51,6 +51,15 @@ func Sentence(err error) string {
 	return sentence
 }
 
+// NeedsRoom begins the hint of a command that stops with an error for which IsFull is true.
+const NeedsRoom = "once there is room (delete keys, or raise the quota or the store's limit), "
+
+// IsFull reports whether a write was refused because a quota or the store lacks room.
+func IsFull(err error) bool {
+	problem, ok := errors.AsType[*client.Problem](err)
+	return ok && problem.Kind() == "disk-full"
+}
+
 // Describe returns an error as a sentence, and a hint or "".
 func Describe(err error) (sentence, hint string) {
 	var exitErr *exit.Error

@@ -52,8 +52,11 @@ func (w *importWriter) stopError(ctx context.Context, err error) error {
 		sentence = fmt.Sprintf("%d of %d keys are written, then: %s", done, w.plan.keys, sentence)
 	}
 	hint := w.resumeHint() + "; paxosctl explain shows what is missing"
-	if errors.Is(err, client.ErrDenied) {
+	switch {
+	case errors.Is(err, client.ErrDenied):
 		hint = "once you have permission to write all the keys, " + w.resumeHint()
+	case cli.IsFull(err):
+		hint = cli.NeedsRoom + w.resumeHint()
 	}
 	return (&exit.Error{Code: code, Hint: hint, Err: errors.New(sentence)}).Because(err)
 }
