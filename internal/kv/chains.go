@@ -19,7 +19,8 @@ type chainCursor struct {
 }
 
 // newChainCursor returns a cursor on which seek must be called first. The trees have no locks, so it needs no release.
-func (s *store) newChainCursor() *chainCursor {
+// It is not a method, because the store's methods must not mention btree (see package trees).
+func newChainCursor(s *store) *chainCursor {
 	return &chainCursor{keys: trees.Of(s.keys).Iter(), marks: trees.Of(s.marks).Iter()}
 }
 
@@ -45,7 +46,7 @@ func (c *chainCursor) next() {
 // eachChange visits all changes, ordered by key and revision.
 func (s *store) eachChange(f func(*change) bool) {
 	var versions []*change
-	chains := s.newChainCursor()
+	chains := newChainCursor(s)
 	for chains.seek(""); chains.last != nil; chains.next() {
 		versions = versions[:0]
 		for c := chains.last; c != nil; c = s.previousVersion(c) {

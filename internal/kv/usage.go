@@ -106,9 +106,9 @@ func nameBelow(prefix, key string) (name string, isFolder bool) {
 func (s *store) usageParts(prefix string) iter.Seq2[string, Usage] {
 	return func(yield func(string, Usage) bool) {
 		// The keys and each kind of their annotations lie in areas of their own, so the walk merges these.
-		areas := []area{{"", s.newChainCursor()}}
+		areas := []area{{"", newChainCursor(s)}}
 		for _, kind := range countedAnnotations {
-			areas = append(areas, area{kind.Key(""), s.newChainCursor()})
+			areas = append(areas, area{kind.Key(""), newChainCursor(s)})
 		}
 		seek := func(subject string) {
 			for _, a := range areas {

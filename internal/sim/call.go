@@ -101,7 +101,7 @@ func (s *Scenario) maxAge(call int) int64 {
 }
 
 // In a world with quotas, some calls set and remove two quotas. One has room for all keys that the users work on. The
-// other is tight, and the remaining calls run into it. These calls have no idempotency key, and only checkQuotas judges
+// other is tight, and the remaining calls run into it. These calls have no idempotency key, and only checkQuota judges
 // them, beside the checkers that compare the learners' states and results.
 
 const tightPrefix = "tenant/"

@@ -45,7 +45,9 @@ func (o *observedMachine) Apply(e paxos.Entry) ([]paxos.Outcome, error) {
 	w.leases.checkConfirmations(w, o, &e, outcomes)
 	w.leases.checkEntry(w, o, &e, outcomes)
 	if w.scenario.Quotas {
-		w.checkQuotas(o, e.Slot)
+		for q := range o.kvMachine().Quotas() {
+			w.checkQuota(o, q, e.Slot)
+		}
 	}
 	for i := range e.Value.Commands {
 		c := &e.Value.Commands[i]
@@ -151,21 +153,18 @@ func (w *World) checkAge(c *call, p *process, since int64) {
 	}
 }
 
-// checkQuotas checks that each quota has counted the changes that a learner's state holds.
-func (w *World) checkQuotas(o *observedMachine, slot paxos.Slot) {
-	m := o.kvMachine()
-	for q := range m.Quotas() {
-		bytes := 0
-		for c := range m.Changes() {
-			if strings.HasPrefix(c.Head().Key, q.Prefix) {
-				bytes += c.Len() + kv.KeyOverhead
-			}
+// checkQuota checks that a quota has counted the changes that a learner's state holds.
+func (w *World) checkQuota(o *observedMachine, q kv.QuotaUsage, slot paxos.Slot) {
+	m, bytes := o.kvMachine(), 0
+	for c := range m.Changes() {
+		if strings.HasPrefix(c.Head().Key, q.Prefix) {
+			bytes += c.Len() + kv.KeyOverhead
 		}
-		found, _ := m.Range(kv.Range{Span: kv.Prefix(q.Prefix), CountOnly: true})
-		if u := q.Usage; u.Keys != found.Count || u.Bytes+u.History != bytes {
-			w.object("quota", o.p.host.id, slot, "the quota of %q counts %+v, and the state has %d keys and %d bytes",
-				q.Prefix, u, found.Count, bytes)
-		}
+	}
+	found, _ := m.Range(kv.Range{Span: kv.Prefix(q.Prefix), CountOnly: true})
+	if u := q.Usage; u.Keys != found.Count || u.Bytes+u.History != bytes {
+		w.object("quota", o.p.host.id, slot, "the quota of %q counts %+v, and the state has %d keys and %d bytes",
+			q.Prefix, u, found.Count, bytes)
 	}
 }
 

@@ -104,6 +104,10 @@ var violations = map[string]func(w *World){
 		}
 		w.checkAge(&call{askedAt: askedAt, maxAge: 2 * int64(time.Second)}, p, askedAt)
 	},
+	// The users have written keys with this prefix, and the quota has counted none.
+	"quota": func(w *World) {
+		w.checkQuota(w.processOf("learner1").machine, kv.QuotaUsage{Quota: kv.Quota{Prefix: "k"}}, 1)
+	},
 	"renewal": func(w *World) {
 		c := &call{kind: keepAlive, lease: 5}
 		w.calls["planted"], w.leases.alive[5] = c, true

@@ -27,10 +27,14 @@ func collectMetrics(t *testing.T) (families map[string]*family, rolesByMetric ma
 	t.Helper()
 	withFourNodes(t, func(t *testing.T, w *fourNodes) {
 		w.Init()
-		// A metric that is labelled by route, learner or archive location appears only with its first sample.
+		// A metric that is labelled by route, learner, quota or archive location appears only with its first sample.
 		testutil.Must(t, w.client.Put("first", "1").Err(), w.client.Get("first").Err())
 		testutil.Must(t, w.With(paxos.LearnerRole)[0].Do(paxos.LearnerRole, "PUT /archive",
 			`{"place":"p","next":"1"}`).Err())
+		w.Await("a quota is set", func() error {
+			return w.client.Do(paxos.ClientRole, "PUT /quotas/k", `{"bytes":"1024"}`).Err()
+		})
+		testutil.Must(t, w.client.Get("first").Err()) // the learner has applied the quota
 		families, rolesByMetric = map[string]*family{}, map[string][]paxos.RoleName{}
 		for _, n := range w.Hosts {
 			for name, f := range scrape(t, n) {

@@ -111,16 +111,16 @@ func (a *userAddCmd) rights(name string) (rights []client.Permission, _ error) {
 // checkExistingQuota fails if the new quota would overlap another one, or resize one without --replace. It keeps the
 // limit on keys of a quota that is replaced.
 func (a *userAddCmd) checkExistingQuota(ctx context.Context, p *cli.Cluster) error {
+	const hint = "nothing was changed; choose another prefix, or leave out --quota to share the existing one"
 	old, err := overlappingQuota(ctx, p, a.prefixes[0])
 	switch {
 	case old.Prefix == "":
 		return err
 	case old.Prefix != a.prefixes[0]:
-		return exit.Errorf(exit.Conflict, "nothing was changed; choose another prefix, or leave out --quota",
-			"%s overlaps the quota of %s", human.Cell(a.prefixes[0]), human.Cell(old.Prefix))
+		return exit.Errorf(exit.Conflict, hint, "%s overlaps the quota of %s",
+			human.Cell(a.prefixes[0]), human.Cell(old.Prefix))
 	case old.Bytes != a.limit.Bytes && !a.replace:
-		return exit.Errorf(exit.Conflict, "nothing was changed; choose another prefix, or leave out --quota to share it",
-			"%s has a quota of %s already", human.Cell(old.Prefix), size(old.Bytes))
+		return exit.Errorf(exit.Conflict, hint, "%s has a quota of %s already", human.Cell(old.Prefix), size(old.Bytes))
 	}
 	a.limit.Keys = old.Keys
 	return nil
