@@ -34,6 +34,7 @@ var requiredArguments = map[string]string{
 	"lease keep-alive": testLeaseID, "lease revoke": testLeaseID, "backup changes": "k",
 	"lock": "l", "login": "u --password-file password", "member add": "m4",
 	"member quorum": "--write 2", "member remove": "m3", "member replace": "m3=m4", "outcome": "k", "put": "k v",
+	"quota remove": "p", "quota set": "p 1MiB",
 	"restore": "backup", "role add": "r", "role delete": "r", "role get": "r", "role grant": "r read k",
 	"role revoke": "r k", "scene": "election", "send": "v", "service run": "s --port 1", "txn": "txn.json",
 	"ui": "--no-browser", "user add": "u --no-password", "user delete": "u", "user get": "u", "user grant-role": "u r",

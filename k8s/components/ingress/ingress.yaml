@@ -27,6 +27,9 @@ spec:
           - {path: /txn, pathType: Exact, backend: {service: {name: client, port: {name: http}}}}
           - {path: /compact, pathType: Exact, backend: {service: {name: client, port: {name: http}}}}
           - {path: /changes, pathType: Prefix, backend: {service: {name: client, port: {name: http}}}}
+          - {path: /quotas, pathType: Prefix, backend: {service: {name: client, port: {name: http}}}}
+          - {path: /usage, pathType: Prefix, backend: {service: {name: client, port: {name: http}}}}
+          - {path: /slow, pathType: Prefix, backend: {service: {name: client, port: {name: http}}}}
           - {path: /revision, pathType: Exact, backend: {service: {name: client, port: {name: http}}}}
           - {path: /lease, pathType: Prefix, backend: {service: {name: client, port: {name: http}}}}
           - {path: /lock, pathType: Prefix, backend: {service: {name: client, port: {name: http}}}}

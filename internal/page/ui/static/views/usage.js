@@ -38,7 +38,8 @@ function UsageTable({ prefix }) {
     ${quotas.map((q) => html`<p><${Inline} bytes=${utf8(q.prefix)} />${': '}
       ${t('usage.quota', { used: size(Number(q.used.bytes)), limit: size(Number(q.bytes)) })}</p>`)}
     <table>
-      <thead><tr>${['name', 'keys', 'bytes', 'history'].map((column) => html`<th>${t(`usage.${column}`)}</th>`)}</tr></thead>
+      <thead><tr><th>${t('usage.name')}</th><th>${t('usage.keys')}</th><th>${t('usage.bytes')}</th>
+        <th>${t('usage.history')}</th></tr></thead>
       <tbody>
         ${report.largest.map((part) => html`<tr>
           <td><${Inline} bytes=${bytesOf(part.key, part.key_base64)} limit=${40} /></td>${cells(part)}</tr>`)}
