@@ -29,10 +29,12 @@ func TestPageIsAtMost300KBCompressed(t *testing.T) {
 
 // The page's Portuguese is Brazilian, and uses the terms of docs/guides/course.md. unwanted matches other wordings.
 func TestPortugueseTextsAvoidUnwantedTerms(t *testing.T) {
-	texts, err := Files.ReadFile("static/texts/pt.js")
-	testutil.Must(t, err)
 	unwanted := regexp.MustCompile(`(?i)em falta|ligaç|\bvistas?\b|'seguinte|serviços? cliente|retido| stale`)
-	if found := unwanted.FindAll(texts, -1); found != nil {
-		t.Errorf("pt.js contains the unwanted terms %q", found)
+	for _, name := range []string{"pt.js", "lessons.pt.js"} {
+		texts, err := Files.ReadFile("static/texts/" + name)
+		testutil.Must(t, err)
+		if found := unwanted.FindAll(texts, -1); found != nil {
+			t.Errorf("%s contains the unwanted terms %q", name, found)
+		}
 	}
 }

@@ -1,4 +1,6 @@
 // The English texts. {name} stands for an argument.
+import lessons from './lessons.en.js';
+
 export default {
   nav: 'Views',
   'nav.cluster': 'Cluster',
@@ -337,71 +339,5 @@ export default {
   'chart.sync_ms': 'Disk sync',
   'chart.read_ms': 'Read',
   'chart.peak': 'peak {n}',
-
-  'course.take': 'Take the course',
-  'scene.about': 'Short lessons on consensus. Each scene runs on these nodes, and then restores the cluster.',
-  'scene.all': 'All scenes',
-  'scene.leave': 'Leave the scene',
-  'scene.play': 'Play',
-  'scene.terminal': 'Or in a terminal:',
-  'scene.step': 'Step {n} of {of}',
-  'scene.working': 'Waiting for the nodes…',
-  'scene.next': 'Next',
-  'scene.try': 'Continue',
-  'scene.right': 'Right.',
-  'scene.wrong': 'Not quite. The next step shows why.',
-  'scene.following': 'Next scene: {title}',
-  'scene.evidence': 'What the nodes recorded',
-  'scene.needsRoot': 'Only root may play scenes. Log in from the Keys view.',
-  'scene.deletes': 'Delete an acceptor’s disk?',
-  'scene.deletesAbout':
-    'This scene really deletes one acceptor’s directory. The other nodes keep all your data, and the scene '
-    + 'refuses to start unless they are healthy.',
-  'scene.delete': 'Delete and play',
-  'sketch.copy': 'Copy {n}:',
-  'sketch.differ': 'The copies differ. That must never happen.',
-  'sketch.quorum': 'one quorum',
-  'sketch.other': 'another quorum',
-  'sketch.shared': 'The middle acceptor is in both.',
-  'you.warning':
-    'While you play, the real proposers are held: other writes fail, and reads may wait. Your values stay in the log.',
-  'you.idle': 'You have not moved for five minutes, so the real proposers lead again.',
-  'you.adopts': 'The rival wanted another value, but a promise reported this one. So it has to adopt it.',
-  'you.again': 'Play again',
-  'you.goal': 'Get your value chosen. First collect {needed} promises with Prepare, then {needed} votes with Accept.',
-  'you.chosen': 'is chosen in slot {slot}. Now try to change that, or let the rival try.',
-  'you.number': 'Ballot number',
-  'you.ties': 'A ballot is a number and a name. Names break ties alphabetically: 10.rival is below 10.you.',
-  'you.void': 'not accepted:',
-  'you.to': 'Send to',
-  'you.nobody': 'Select at least one acceptor.',
-  'you.send': 'Send {kind}',
-  'you.aboutRival': 'The rival wants another value. Let it move between your messages.',
-  'you.let': 'Let the rival send {kind}',
-  'you.nextSlot': 'Next slot',
-  'you.split': 'Choose between two values',
-  'you.choice':
-    'You and the rival each got one vote. You have prepared a higher ballot, and the promises report both votes. '
-    + 'Which value must you propose?',
-  'you.propose': 'Propose {value}',
-  'you.wrongChoice':
-    'Refused. A proposer sees only its promises: with the other acceptors’ votes, {higher} may have been chosen. '
-    + 'But {lower} was not, or ballot {ballot} would have had to adopt it. Take the value with the highest ballot.',
-  'you.moves': 'Moves',
-  'you.you': 'You',
-  'you.rival': 'The rival',
-  'you.move.hold': 'The proposers are held',
-  'you.move.prepare': '{who}: Prepare, ballot {ballot}',
-  'you.move.accept': '{who}: Accept, ballot {ballot}',
-  'you.hold': '{node} does not lead.',
-  'you.prepare': '{node} promises, and has no vote in this slot.',
-  'you.reports': '{node} promises, and reports its vote of ballot {ballot}:',
-  'you.accept': '{node} accepts.',
-  'you.refuses': '{node} refuses.',
-  'you.silent': '{node} does not answer.',
-  'rule.keep-promise': 'An acceptor refuses ballots below its promise. Prepare a higher one.',
-  'rule.prepare-first':
-    'Accept needs a quorum of promises for its ballot. Send Prepare, with a higher ballot if yours was overtaken.',
-  'rule.value-rule': 'If promises report votes, you must propose the value with the highest ballot: it may be chosen.',
-  'rule.one-value': 'A ballot proposes only one value in a slot. For another, prepare a higher ballot.',
+  ...lessons,
 };
