@@ -89,7 +89,7 @@ func TestEveryRowCanBeMeasured(t *testing.T) {
 		names[r.Name] = true
 		for _, c := range append([]report.Cell{r.Ours}, r.Peers...) {
 			kind, _, _ := strings.Cut(c.System, "/")
-			kind = strings.TrimSuffix(kind, etcd.Secure)
+			kind = strings.TrimSuffix(strings.TrimSuffix(kind, etcd.Secure), etcd.WithQuotas)
 			if kind != "paxos" && kind != "consul" && !slices.Contains(peers.Names(), kind) &&
 				c.Op != string(countOp) && c.Op != string(readCountOp) {
 				t.Errorf("row %q: there is no system %q", r.Name, c.System)
