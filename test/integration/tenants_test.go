@@ -36,9 +36,20 @@ type tenant struct {
 	address string
 	http    *http.Client
 	process harness.Process
+
+	listedBytes atomic.Int64 // by listGreedily
 }
 
-func (c *cluster) addTenant(name, quota string) *tenant {
+// yielding runs a program only when a processor is idle. The programs of the tenant that misbehaves stand for other
+// hosts, so they must not take the processors of the cluster or of the other tenant.
+var yielding = []string{"chrt", "--idle", "0"}
+
+func (c *cluster) command(wrapper []string, words ...string) *exec.Cmd {
+	words = slices.Concat(wrapper, words)
+	return exec.CommandContext(c.t.Context(), words[0], words[1:]...)
+}
+
+func (c *cluster) addTenant(name, quota string, wrapper ...string) *tenant {
 	secrets, dir := c.Secrets(), c.t.TempDir()
 	c.mustCtl(fmt.Sprintf("user add %s --no-password --prefix /%[1]s/ --quota %s", name, quota))
 	if code, out := c.ctl(fmt.Sprintf("certs user %s --dir %s", name, secrets.Directory)); code != 0 {
@@ -58,7 +69,7 @@ func (c *cluster) addTenant(name, quota string) *tenant {
 		"--etcd-prefix=/"+name, "--etcd-compaction-interval=0", "--etcd-cafile="+a.files.Authorities,
 		"--etcd-certfile="+a.files.Certificate, "--etcd-keyfile="+a.files.Key)
 	a.process.Log = filepath.Join(dir, "log")
-	a.process.Command = func() *exec.Cmd { return exec.CommandContext(c.t.Context(), "kube-apiserver", flags...) }
+	a.process.Command = func() *exec.Cmd { return c.command(wrapper, append([]string{"kube-apiserver"}, flags...)...) }
 	c.t.Cleanup(func() {
 		if c.must(a.process.End(syscall.SIGKILL)); c.t.Failed() {
 			c.t.Log(a.process.LastLines())
@@ -151,6 +162,7 @@ func (a *tenant) misbehave(load *harness.Load) {
 	config, err := a.files.Config()
 	a.must(err)
 	for _, n := range a.NodesWithRole(paxos.ClientRole) {
+		a.listGreedily(n.Address)
 		for range maxTenantConnections {
 			conn, err := tls.Dial("tcp", n.Etcd, config)
 			a.must(err)
@@ -160,15 +172,29 @@ func (a *tenant) misbehave(load *harness.Load) {
 	}
 	// Refusals are expected here.
 	load.Go(func(n int) error { _ = a.write(http.MethodPut, "fill0", n, objectBytes); return nil })
-	program := a.StoreWith(nil, client.WithTLSFiles(a.files))
-	load.Go(func(int) error {
-		for _, err := range program.Range(a.t.Context(), client.Prefix("/b/")) {
-			if err != nil {
-				break
+}
+
+// listGreedily reads the first page of the prefix again and again, on one connection, until the test ends.
+func (a *tenant) listGreedily(address string) {
+	curl := a.command(yielding, "curl", "-s", "--noproxy", "*", "--cacert", a.files.Authorities,
+		"--cert", a.files.Certificate, "--key", a.files.Key, "-o", "/dev/null",
+		"-w", "%{stderr}%{http_code} %{size_download}\n", "https://"+address+"/kv//b/?prefix#[1-1000000]")
+	answers, err := curl.StderrPipe()
+	a.must(err)
+	a.must(curl.Start())
+	lines := bufio.NewScanner(answers)
+	if !lines.Scan() || !strings.HasPrefix(lines.Text(), "200 ") {
+		a.t.Fatalf("the first list gets %q", lines.Text())
+	}
+	go func() {
+		for lines.Scan() {
+			var bytes int64
+			if _, err := fmt.Sscanf(lines.Text(), "200 %d", &bytes); err == nil {
+				a.listedBytes.Add(bytes)
 			}
 		}
-		return nil
-	})
+		_ = curl.Wait() // the end of the test kills it
+	}()
 }
 
 const maxTenantConnections = 600
@@ -178,7 +204,7 @@ func TestTenantIsNotHurtByAnother(t *testing.T) {
 	c := startClusterAsGiven(t, local.Options{Machines: 3, TLS: true,
 		Args: []string{"--state-limit-bytes=200000000", fmt.Sprint("--max-connections=", maxTenantConnections)}})
 	c.WaitVersion(harness.Context(t))
-	a, b := c.addTenant("a", "32MiB"), c.addTenant("b", "32MiB")
+	a, b := c.addTenant("a", "32MiB"), c.addTenant("b", "32MiB", yielding...)
 	c.must(a.write(http.MethodPost, "steady", 0, 100))
 	seen := a.countUpdates()
 	quiet := a.steadyP99(1, updates)
@@ -194,6 +220,9 @@ func TestTenantIsNotHurtByAnother(t *testing.T) {
 	c.Await(time.Minute, "the watch has every update", func() bool { return seen.Load() == 2*updates })
 	t.Logf("p99 is %v alone, and %v beside b: %.1f times\n%s%s", quiet, crowded, float64(crowded)/float64(quiet), usage,
 		c.mustCtl("slow --limit 3"))
+	if t.Logf("b listed %d MB", b.listedBytes.Load()/1e6); b.listedBytes.Load() < 1e9 {
+		t.Error("b must list at least a gigabyte")
+	}
 	if !strings.HasSuffix(strings.Split(usage, "\n")[1], "/b/") || !strings.Contains(explanation, " of /b/ is ") {
 		t.Errorf("b is not named:\n%s%s", usage, explanation)
 	}
