@@ -30,6 +30,14 @@ func (u UserView) Unrestricted() (*View, *Failure) {
 	return u.view, nil
 }
 
+// Tenant returns the user's name if the store has a quota and the user lacks the role Root, and otherwise "".
+func (u UserView) Tenant() string {
+	if u.caller.roles == nil || !u.view.HasQuotas() {
+		return ""
+	}
+	return u.caller.name
+}
+
 // Users returns the users and roles, if the user may change them.
 func (u UserView) Users() (*Users, *Failure) {
 	if _, fail := u.Unrestricted(); fail != nil {

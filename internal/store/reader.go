@@ -52,12 +52,16 @@ func NewReader(n *Node, m *kv.Machine) *Reader {
 }
 
 // State returns a state that is as fresh as read demands. The state is frozen, so a long read does not delay the loop.
+// If the caller is a tenant, State tells the request's ticket, which then paces its large reads.
 func (r *Reader) State(ctx context.Context, read Read) (kv.UserView, Source, error) {
 	view, source, err := r.state(ctx, read)
 	if err != nil {
 		return kv.UserView{}, source, err
 	}
 	user, err := r.viewAs(view, read.Caller)
+	if err == nil {
+		budget.TicketOf(ctx).SetTenant(user.Tenant())
+	}
 	return user, source, err
 }
 

@@ -84,9 +84,10 @@ type Budget struct {
 }
 
 // derivedLimits holds what the copies of a Budget share beside its accounts: the values that change with the limits,
-// and the users' connections.
+// the users' connections, and the tenants' processor time.
 type derivedLimits struct {
 	users    userConnections
+	tenants  tenantPacer
 	hasState bool
 	loan     atomic.Int64 // Shares.Loan
 	// largestAnswer is the most memory that one answer may take, if no other is in progress. It then uses the second
@@ -110,6 +111,7 @@ func New(l Limits, hasState bool) Budget {
 		derived:        &derivedLimits{hasState: hasState},
 	}
 	b.derived.users.byUser = map[string]map[*Connection]struct{}{}
+	b.derived.tenants = tenantPacer{processors: max(1, l.Processors), byUser: map[string]*tenantAccount{}}
 	b.Resize(l)
 	return b
 }

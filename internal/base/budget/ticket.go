@@ -38,7 +38,8 @@ type Ticket struct {
 	fitStart         time.Time      // the start of the outermost Fit; zero outside of it
 	releaseShared    func()         // the callback of Share, or nil
 	// turn is the request's turn at a processor, which a large read needs, or nil.
-	turn *processorTurn
+	turn   *processorTurn
+	tenant string // see SetTenant
 }
 
 // Ticket returns a ticket that holds nothing.
@@ -180,15 +181,18 @@ func (t *Ticket) Force(cost int64) {
 	}
 }
 
-// Share reserves room for the copies of an answer that another ticket holds, and reports whether it did. If so, it
-// calls done when the answer is dropped.
-func (t *Ticket) Share(size int64, done func()) bool {
+// Share reserves room for the copies of an answer that the ticket holder has, and reports whether it did. If so, it
+// calls done when the answer is dropped. If holder belongs to a tenant, that tenant pays for the copies.
+func (t *Ticket) Share(holder *Ticket, size int64, done func()) bool {
 	if t == nil || size+t.copies(size) <= FreeBytes {
 		done()
 		return true
 	}
 	if t.Cover(max(t.copies(size), FreeBytes+1)) != nil { // hold some bytes, so that a stall is detected
 		return false
+	}
+	if holder.tenant != "" {
+		holder.derived.tenants.charge(holder.tenant, 0, t.copies(size))
 	}
 	t.releaseShared = done
 	return true

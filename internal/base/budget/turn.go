@@ -32,6 +32,13 @@ func (t *Ticket) Work(ctx context.Context, work func() error) error {
 	if t.turn != nil {
 		t.turn.end()
 	}
+	if t.tenant != "" {
+		return t.workAsTenant(ctx, work)
+	}
+	return t.workInTurn(ctx, work)
+}
+
+func (t *Ticket) workInTurn(ctx context.Context, work func() error) error {
 	next := &processorTurn{hold: Hold{Account: t.processors, Caller: t.Hold.Caller}}
 	if err := next.hold.Reserve(ctx, 1, t.remainingWait()); err != nil {
 		return err

@@ -92,7 +92,7 @@ func (s *Store) ask(ctx context.Context, by store.Caller, fresh Freshness, q *qu
 	}
 	// The shared read holds the answer's memory. Share reserves room for this caller's copies of it, and calls leave
 	// when the caller has finished with the answer. If there is no room, read again alone, and wait for memory there.
-	if t.Share(read.bytes, leave) {
+	if t.Share(&read.ticket, read.bytes, leave) {
 		return read.answer, nil
 	}
 	leave()

@@ -1,0 +1,96 @@
+package budget
+
+import (
+	"context"
+	"sync"
+	"time"
+)
+
+// Turns divide the processors among the large reads that wait, but one reader alone can still keep a processor busy,
+// and the small requests of other users then wait for the scheduler. So the large reads of a tenant, a user of a store
+// with quotas, are paced: on average they get one part in tenantDivisor of the node's processor time.
+
+const (
+	tenantDivisor = 8
+	// maxCredit is how long a tenant's unused share accumulates. It lets an occasional list run at full speed.
+	maxCredit = 4 * time.Second
+	// maxDebt bounds the wait after one read, so that the next page of a list does not time out.
+	maxDebt = 2 * time.Second
+	// copiedBytesPerMicrosecond estimates the processor time for sending an answer, which happens after its turn.
+	copiedBytesPerMicrosecond = 1000
+)
+
+// tenantPacer holds the accounts of the tenants that have made large reads lately.
+type tenantPacer struct {
+	processors int
+
+	mu     sync.Mutex
+	byUser map[string]*tenantAccount
+}
+
+// tenantAccount is the processor time that one tenant has used.
+type tenantAccount struct {
+	permits *Account // one for each read that may run; a read keeps its permit until its cost is paid
+	// paidUntil is the moment at which the tenant's share has paid for all its reads. tenantPacer.mu guards it.
+	paidUntil time.Time
+}
+
+// accountOf returns a tenant's account. The caller must hold p.mu. Before it adds an account, it drops those that equal
+// a new one, so deleted users leave nothing behind.
+func (p *tenantPacer) accountOf(user string) *tenantAccount {
+	if a := p.byUser[user]; a != nil {
+		return a
+	}
+	for name, a := range p.byUser {
+		if time.Since(a.paidUntil) > maxCredit && a.permits.Status().Held == 0 {
+			delete(p.byUser, name)
+		}
+	}
+	p.byUser[user] = &tenantAccount{permits: NewAccount(Sizes{Size: int64(max(1, p.processors/tenantDivisor))})}
+	return p.byUser[user]
+}
+
+// charge records that a tenant has used a processor for a time, and has copied bytes. It returns how long the tenant's
+// share needs to pay for all its reads.
+func (p *tenantPacer) charge(user string, worked time.Duration, copied int64) time.Duration {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	cost := worked + time.Duration(copied/copiedBytesPerMicrosecond)*time.Microsecond
+	a, now := p.accountOf(user), time.Now()
+	debt := max(a.paidUntil.Sub(now), -maxCredit) + cost*tenantDivisor/time.Duration(p.processors)
+	debt = min(debt, maxDebt)
+	a.paidUntil = now.Add(debt)
+	return debt
+}
+
+// newPermit returns a hold on a tenant's permits, which has reserved nothing yet.
+func (p *tenantPacer) newPermit(user string) *Hold {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	return &Hold{Account: p.accountOf(user).permits, Caller: user}
+}
+
+// SetTenant makes the ticket's large reads count against a tenant's share of the processors. "" stands for a caller
+// who is not a tenant.
+func (t *Ticket) SetTenant(user string) {
+	if t != nil && t.derived != nil {
+		t.tenant = user
+	}
+}
+
+// workAsTenant is Work for a tenant. It first waits until the tenant's earlier reads are paid for.
+func (t *Ticket) workAsTenant(ctx context.Context, work func() error) error {
+	pacer := &t.derived.tenants
+	permit := pacer.newPermit(t.tenant)
+	if err := permit.Reserve(ctx, 1, t.remainingWait()); err != nil {
+		return err
+	}
+	var debt time.Duration
+	defer func() { time.AfterFunc(debt, permit.Release) }()
+	return t.workInTurn(ctx, func() error {
+		begun, reserved := time.Now(), t.answer
+		err := work()
+		debt = pacer.charge(t.tenant, time.Since(begun), t.answer-reserved)
+		return err
+	})
+}
