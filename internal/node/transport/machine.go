@@ -1,6 +1,7 @@
 package transport
 
 import (
+	"crypto/rand"
 	"sync"
 
 	"paxos/paxos"
@@ -15,6 +16,9 @@ type Machine struct {
 	mu   sync.Mutex
 	hubs map[paxos.NodeID]*Hub
 	sent sentBodies
+
+	name    string // for HeaderMachine
+	watches watches
 }
 
 // Join makes h one of the machine's hubs, until Leave. Call it before the first Send. offer delivers a message from the
@@ -24,7 +28,7 @@ func (m *Machine) Join(h *Hub, offer func(paxos.Envelope) bool) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	if m.hubs == nil {
-		m.hubs = map[paxos.NodeID]*Hub{}
+		m.hubs, m.name, m.watches.byMachine = map[paxos.NodeID]*Hub{}, rand.Text(), map[string]*machineWatch{}
 	}
 	m.hubs[h.self] = h
 }
