@@ -3,8 +3,9 @@ package consul
 import (
 	"cmp"
 	"encoding/base64"
-	"encoding/json"
 	"fmt"
+
+	json "github.com/go-json-experiment/json/v1" // behaves like encoding/json, and decodes twice as fast
 
 	"paxos/internal/kv"
 )

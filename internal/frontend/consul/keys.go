@@ -11,6 +11,7 @@ import (
 	"paxos/internal/kv"
 	"paxos/internal/security/auditlog"
 	"paxos/internal/store/flat"
+	"paxos/internal/store/query"
 )
 
 // annotationKeyBytes is how much longer an annotation's key may be than the name that it describes.
@@ -61,16 +62,16 @@ func (s *Server) getKeys(ctx context.Context, r *request) (answer, error) {
 
 // getNames serves the parameter keys: it lists the keys with a prefix, up to the separator, without values.
 func (s *Server) getNames(ctx context.Context, r *request) (answer, error) {
+	r.separator = cmp.Or(r.query.Get("separator"), r.query.Get("seperator")) // Consul accepts both spellings
 	found, err := s.read(ctx, r, kv.Op{Range: &kv.Range{Span: treeSpan(r.name), KeysOnly: true}})
 	if err != nil {
 		return answer{}, err
 	}
-	separator := cmp.Or(r.query.Get("separator"), r.query.Get("seperator")) // Consul accepts both spellings
 	var names []string
 	for keys := found.responses[0].KVs; len(keys) > 0; {
-		name, covered := kv.FlatName(keys[0].Key), 1
-		if at := strings.Index(name[len(r.name):], separator); at >= 0 && separator != "" {
-			name = name[:len(r.name)+at+len(separator)]
+		name, isFolder := query.FolderOf(kv.FlatName(keys[0].Key), r.name, r.separator)
+		covered := 1
+		if isFolder {
 			covered = sort.Search(len(keys), func(i int) bool {
 				return !strings.HasPrefix(kv.FlatName(keys[i].Key), name)
 			})

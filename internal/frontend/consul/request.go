@@ -15,6 +15,7 @@ import (
 // request is a parsed HTTP request to Consul's API, with what is known of its caller.
 type request struct {
 	name        string // the rest of the path: a key, a prefix, a session or a node
+	separator   string // set by getNames: a read may skip keys that are equal up to it
 	query       url.Values
 	body        []byte // nil until the caller is identified
 	startTime   time.Time

@@ -5,13 +5,14 @@ import (
 	"cmp"
 	"encoding/binary"
 	"encoding/hex"
-	"encoding/json"
 	"fmt"
 	"math"
 	"regexp"
 	"slices"
 	"strings"
 	"time"
+
+	json "github.com/go-json-experiment/json/v1" // behaves like encoding/json, and decodes twice as fast
 
 	"paxos/internal/kv"
 	"paxos/internal/store/catalog"

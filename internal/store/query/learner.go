@@ -113,6 +113,11 @@ func (a *Answer) fill(view kv.UserView, q *Query, bytes int) (fail *kv.Failure) 
 			fail = view.May(kv.MayRead, q.Span)
 		}
 	case Read:
+		if r, only := q.OnlyRange(); only && q.Name != "" && r.KeysOnly && !r.Selects() && r.End != "" {
+			a.Succeeded, a.Responses = true, make([]kv.Response, 1)
+			a.Responses[0].KVs, fail = readFolders(view, r, q.Name, bytes)
+			break
+		}
 		result := view.Read(q.Txn, bytes)
 		a.Succeeded, a.Responses, fail = result.Succeeded, result.Responses, result.Failure
 	case History:

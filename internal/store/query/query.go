@@ -19,7 +19,9 @@ type Kind byte
 // sets.
 const (
 	Status Kind = iota // Span, if set, must be readable for the caller. Sets Number to the state's bytes
-	Read               // Txn, read-only. Sets Succeeded and Responses. A Page adds Span and WholeBytes
+	// Read executes Txn, which is read-only, and sets Succeeded and Responses. A Page adds Span and WholeBytes. If Txn
+	// asks only for the keys of a prefix, Name may be a separator: the learner then skips keys (see readFolders).
+	Read
 	// History returns the Events of Span from Revision on, with their previous values if Prev is set. It also sets
 	// Next. If Keys is set, it includes hidden keys, such as those of locks. It confirms that by setting Succeeded,
 	// which client services of the previous release check.
