@@ -67,11 +67,12 @@ func WriteJSON(to io.Writer, v any, indent string) error {
 	if lease, ok := v.(client.Lease); ok {
 		v = lease.Shown()
 	}
-	text, err := json.Marshal(v, options...)
-	if err != nil {
+	var text bytes.Buffer // it doubles, so a long list is copied less often than in json.Marshal
+	if err := json.MarshalWrite(&text, v, options...); err != nil {
 		return err
 	}
-	_, err = to.Write(client.ShownJSON(append(text, '\n')))
+	text.WriteByte('\n')
+	_, err := to.Write(client.ShownJSON(text.Bytes()))
 	return err
 }
 

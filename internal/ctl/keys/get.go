@@ -2,9 +2,12 @@ package keys
 
 import (
 	"bufio"
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
+	"math"
+	"slices"
 	"strings"
 
 	"github.com/spf13/cobra"
@@ -159,7 +162,8 @@ func (g *getCmd) printRange(ctx context.Context, p *cli.Cluster, span client.Key
 			all = k
 			g.WarnIfNotCaughtUp(k.Freshness)
 		} else if g.Format == "json" || g.Format == "table" {
-			all.Keys = append(all.Keys, k.Keys...)
+			total := min(int(all.Count), cmp.Or(g.limit, math.MaxInt))
+			all.Keys = append(slices.Grow(all.Keys, max(0, total-len(all.Keys))), k.Keys...)
 		}
 		all.More, all.Page, page = k.More, k.Page, k.Page
 		left -= len(k.Keys)
