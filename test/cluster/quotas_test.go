@@ -15,6 +15,7 @@ import (
 	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
 
 	"paxos/client"
+	"paxos/internal/base/budget"
 	"paxos/internal/base/exit"
 	"paxos/paxos"
 	"paxos/test/support/testcluster"
@@ -163,4 +164,32 @@ func TestTenantGetsAConnectionWhileAnotherHoldsAll(t *testing.T) {
 			c.must(h.Consul("PUT /v1/kv/a/k", "v", a).Err())
 			c.must(h.Request(testcluster.EtcdPort, "POST /v3/kv/put", `{"key":"YS9r"}`, a).Err())
 		})
+}
+
+func TestTenantsListsArePacedOnlyInAStoreWithQuotas(t *testing.T) {
+	runWithDriver(t, testcluster.Options{Machines: 1}, func(t *testing.T, c *driver) {
+		h, password := c.host("m1"), " --new-password-file "+c.passwordFile("secret")
+		for n := range 4 {
+			c.must(h.Put(fmt.Sprint("b/", n), strings.Repeat("v", 500_000)).Err())
+		}
+		for _, line := range []string{"user add root" + password, "user grant-role root root",
+			"user add b --prefix b/" + password, "auth enable"} {
+			c.mustCtl(line)
+		}
+		as := func(user string) string { return "Authorization: " + client.Basic(user, "secret") }
+		expect := func(user string, wantPaced bool) {
+			t.Helper()
+			var page client.Keys
+			before := budget.TenantReads()
+			c.must(h.Do(paxos.ClientRole, "GET /kv/b/?prefix", "", as(user)).Decode(&page))
+			if isWhole := len(page.Keys) == 4; isWhole == wantPaced || wantPaced && budget.TenantReads() == before {
+				t.Errorf("a page of %s has %d keys, and took %d paced reads", user, len(page.Keys),
+					budget.TenantReads()-before)
+			}
+		}
+		expect("b", false)
+		c.must(h.Do(paxos.ClientRole, "PUT /quotas/b/", `{"bytes":"10000000"}`, as("root")).Err())
+		expect("root", false)
+		expect("b", true)
+	})
 }

@@ -10,6 +10,7 @@ import (
 	"io"
 	"net"
 	"net/http"
+	"os"
 	"os/exec"
 	"path/filepath"
 	"slices"
@@ -18,6 +19,9 @@ import (
 	"syscall"
 	"testing"
 	"time"
+
+	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
+	"google.golang.org/protobuf/proto"
 
 	"paxos/client"
 	"paxos/internal/base/sleep"
@@ -161,8 +165,11 @@ func (a *tenant) misbehave(load *harness.Load) {
 	}
 	config, err := a.files.Config()
 	a.must(err)
+	request := a.rangeRequestFile()
 	for _, n := range a.NodesWithRole(paxos.ClientRole) {
-		a.listGreedily(n.Address)
+		a.listGreedily("https://" + n.Address + "/kv//b/?prefix")
+		a.listGreedily("https://"+n.Etcd+"/etcdserverpb.KV/Range", "--http2", "-H", "Content-Type: application/grpc",
+			"--data-binary", "@"+request)
 		for range maxTenantConnections {
 			conn, err := tls.Dial("tcp", n.Etcd, config)
 			a.must(err)
@@ -174,16 +181,25 @@ func (a *tenant) misbehave(load *harness.Load) {
 	load.Go(func(n int) error { _ = a.write(http.MethodPut, "fill0", n, objectBytes); return nil })
 }
 
-// listGreedily reads the first page of the prefix again and again, on one connection, until the test ends.
-func (a *tenant) listGreedily(address string) {
-	curl := a.command(yielding, "curl", "-s", "--noproxy", "*", "--cacert", a.files.Authorities,
+// rangeRequestFile returns a file with the gRPC message that asks for all keys of b at once.
+func (a *tenant) rangeRequestFile() string {
+	message, err := proto.Marshal(&pb.RangeRequest{Key: []byte("/b/"), RangeEnd: []byte("/b0")})
+	a.must(err)
+	file := filepath.Join(a.t.TempDir(), "request")
+	a.must(os.WriteFile(file, append([]byte{0, 0, 0, 0, byte(len(message))}, message...), 0o600))
+	return file
+}
+
+// listGreedily sends a request for many keys again and again, on one connection, until the test ends.
+func (a *tenant) listGreedily(url string, flags ...string) {
+	curl := a.command(yielding, append([]string{"curl", "-s", "--noproxy", "*", "--cacert", a.files.Authorities,
 		"--cert", a.files.Certificate, "--key", a.files.Key, "-o", "/dev/null",
-		"-w", "%{stderr}%{http_code} %{size_download}\n", "https://"+address+"/kv//b/?prefix#[1-1000000]")
+		"-w", "%{stderr}%{http_code} %{size_download}\n", url + "#[1-1000000]"}, flags...)...)
 	answers, err := curl.StderrPipe()
 	a.must(err)
 	a.must(curl.Start())
 	lines := bufio.NewScanner(answers)
-	if !lines.Scan() || !strings.HasPrefix(lines.Text(), "200 ") {
+	if !lines.Scan() || !strings.HasPrefix(lines.Text(), "200 ") || lines.Text() == "200 0" {
 		a.t.Fatalf("the first list gets %q", lines.Text())
 	}
 	go func() {
@@ -220,6 +236,9 @@ func TestTenantIsNotHurtByAnother(t *testing.T) {
 	c.Await(time.Minute, "the watch has every update", func() bool { return seen.Load() == 2*updates })
 	t.Logf("p99 is %v alone, and %v beside b: %.1f times\n%s%s", quiet, crowded, float64(crowded)/float64(quiet), usage,
 		c.mustCtl("slow --limit 3"))
+	if crowded > 3*quiet {
+		t.Error("a's p99 must stay within three times its quiet value")
+	}
 	if t.Logf("b listed %d MB", b.listedBytes.Load()/1e6); b.listedBytes.Load() < 1e9 {
 		t.Error("b must list at least a gigabyte")
 	}

@@ -3,6 +3,7 @@ package budget
 import (
 	"context"
 	"sync"
+	"sync/atomic"
 	"time"
 )
 
@@ -16,9 +17,17 @@ const (
 	maxCredit = 4 * time.Second
 	// maxDebt bounds the wait after one read, so that the next page of a list does not time out.
 	maxDebt = 2 * time.Second
-	// copiedBytesPerMicrosecond estimates the processor time for sending an answer, which happens after its turn.
-	copiedBytesPerMicrosecond = 1000
+	// sentBytesPerMicrosecond estimates the processor time for sending an answer, which happens after its turn.
+	sentBytesPerMicrosecond = 400
+	// TenantPageBytes limits a tenant's page of keys, so that encoding it takes only a few milliseconds at a time.
+	TenantPageBytes = 1 << 20
 )
+
+// tenantReads counts the large reads of tenants in this process.
+var tenantReads atomic.Uint64
+
+// TenantReads returns how many large reads of tenants this process has begun.
+func TenantReads() uint64 { return tenantReads.Load() }
 
 // tenantPacer holds the accounts of the tenants that have made large reads lately.
 type tenantPacer struct {
@@ -50,12 +59,12 @@ func (p *tenantPacer) accountOf(user string) *tenantAccount {
 	return p.byUser[user]
 }
 
-// charge records that a tenant has used a processor for a time, and has copied bytes. It returns how long the tenant's
+// charge records that a tenant has used a processor for a time, and is about to send bytes. It returns how long the tenant's
 // share needs to pay for all its reads.
-func (p *tenantPacer) charge(user string, worked time.Duration, copied int64) time.Duration {
+func (p *tenantPacer) charge(user string, worked time.Duration, sent int64) time.Duration {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	cost := worked + time.Duration(copied/copiedBytesPerMicrosecond)*time.Microsecond
+	cost := worked + time.Duration(sent/sentBytesPerMicrosecond)*time.Microsecond
 	a, now := p.accountOf(user), time.Now()
 	debt := max(a.paidUntil.Sub(now), -maxCredit) + cost*tenantDivisor/time.Duration(p.processors)
 	debt = min(debt, maxDebt)
@@ -85,12 +94,14 @@ func (t *Ticket) workAsTenant(ctx context.Context, work func() error) error {
 	if err := permit.Reserve(ctx, 1, t.remainingWait()); err != nil {
 		return err
 	}
+	tenantReads.Add(1)
 	var debt time.Duration
 	defer func() { time.AfterFunc(debt, permit.Release) }()
 	return t.workInTurn(ctx, func() error {
-		begun, reserved := time.Now(), t.answer
+		begun := time.Now()
+		t.answerSize = 0
 		err := work()
-		debt = pacer.charge(t.tenant, time.Since(begun), t.answer-reserved)
+		debt = pacer.charge(t.tenant, time.Since(begun), t.answerSize)
 		return err
 	})
 }

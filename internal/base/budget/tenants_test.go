@@ -34,7 +34,7 @@ func TestTenantGetsAnEighthOfTheProcessors(t *testing.T) {
 	}{
 		{"work", "b", 2, 1, 10 * time.Millisecond, 0, 1600},
 		{"many readers", "b", 2, 20, 10 * time.Millisecond, 0, 1600},
-		{"sending", "b", 2, 1, 2 * time.Millisecond, 2_000_000, 1600},
+		{"sending", "b", 2, 1, 2 * time.Millisecond, 3_200_000, 1600},
 		{"many processors", "b", 16, 4, 10 * time.Millisecond, 0, 12_000},
 		{"not a tenant", "", 2, 1, 10 * time.Millisecond, 0, 6000},
 	} {
@@ -82,7 +82,7 @@ func TestTenantWaitsOnlyForItsOwnReadsBeyondItsCredit(t *testing.T) {
 	})
 }
 
-func TestTenantPaysForCopiesOfASharedAnswer(t *testing.T) {
+func TestTenantPaysForSendingASharedAnswer(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		b := New(Limits{Processors: 2}, true)
 		holder := new(b.Ticket(t.Context(), "b", nil, 0))

@@ -38,8 +38,9 @@ type Ticket struct {
 	fitStart         time.Time      // the start of the outermost Fit; zero outside of it
 	releaseShared    func()         // the callback of Share, or nil
 	// turn is the request's turn at a processor, which a large read needs, or nil.
-	turn   *processorTurn
-	tenant string // see SetTenant
+	turn       *processorTurn
+	tenant     string // see SetTenant
+	answerSize int64  // the size for which Answer last reserved room
 }
 
 // Ticket returns a ticket that holds nothing.
@@ -141,7 +142,11 @@ func (t *Ticket) Answer(size int64) error {
 	if t == nil {
 		return nil
 	}
-	return t.Cover(size + t.copies(size))
+	err := t.Cover(size + t.copies(size))
+	if err == nil {
+		t.answerSize = size
+	}
+	return err
 }
 
 // WholeAnswer is like Answer, for an answer that a caller cannot ask for in parts, such as one value or one revision.
@@ -182,7 +187,7 @@ func (t *Ticket) Force(cost int64) {
 }
 
 // Share reserves room for the copies of an answer that the ticket holder has, and reports whether it did. If so, it
-// calls done when the answer is dropped. If holder belongs to a tenant, that tenant pays for the copies.
+// calls done when the answer is dropped. If holder belongs to a tenant, that tenant pays for the sending.
 func (t *Ticket) Share(holder *Ticket, size int64, done func()) bool {
 	if t == nil || size+t.copies(size) <= FreeBytes {
 		done()
@@ -192,7 +197,7 @@ func (t *Ticket) Share(holder *Ticket, size int64, done func()) bool {
 		return false
 	}
 	if holder.tenant != "" {
-		holder.derived.tenants.charge(holder.tenant, 0, t.copies(size))
+		holder.derived.tenants.charge(holder.tenant, 0, size)
 	}
 	t.releaseShared = done
 	return true

@@ -4,6 +4,8 @@ import (
 	"runtime"
 	"sync/atomic"
 	"time"
+
+	"paxos/internal/base/budget"
 )
 
 // A node is one loop that waits for messages, plus goroutines that read and write them. Two of these goroutines rarely
@@ -11,6 +13,9 @@ import (
 // thread for each, and splits one iteration of the loop into two. So a node starts with one processor. It adds a
 // processor when it uses nearly all that it has and the host has idle capacity. It drops a processor that it hardly
 // uses. Setting GOMAXPROCS turns this off.
+//
+// While a goroutine computes, Go polls the network only every 10 ms, unless another processor is idle. So a node keeps
+// two processors while tenants make large reads, which would otherwise delay each message of the other tenants.
 const (
 	busyPercent  = 80  // add a processor above this load on the current processors
 	sparePercent = 50  // drop a processor if the load on the rest would be below this
@@ -30,6 +35,8 @@ type usage struct {
 	at   time.Time
 	used time.Duration // by this process
 	idle time.Duration // summed over all processors of the host
+
+	tenantReads uint64 // see budget.TenantReads
 }
 
 // processorTuner adapts GOMAXPROCS.
@@ -52,6 +59,7 @@ func (p *processorTuner) tick() {
 	if !ok {
 		return
 	}
+	u.tenantReads = budget.TenantReads()
 	current := runtime.GOMAXPROCS(0)
 	if n := processorsFor(current, p.max, p.last, u); n != current { // the call stops the world
 		runtime.GOMAXPROCS(n)
@@ -70,6 +78,9 @@ func processorsFor(current, limit int, before, now usage) int {
 		current++
 	case busy*100 < sparePercent*float64(current-1):
 		current--
+	}
+	if now.tenantReads != before.tenantReads {
+		current = max(current, 2)
 	}
 	return max(1, min(current, limit))
 }

@@ -35,6 +35,20 @@ func TestProcessorCountFollowsUsage(t *testing.T) {
 	}
 }
 
+func TestProcessorsAreTwoWhileTenantsMakeLargeReads(t *testing.T) {
+	before := usage{at: time.Now(), tenantReads: 7}
+	for _, c := range []struct {
+		current, limit int
+		reads          uint64
+		want           int
+	}{{1, 4, 8, 2}, {2, 4, 8, 2}, {1, 1, 8, 1}, {2, 4, 7, 1}} {
+		after := usage{at: before.at.Add(time.Second), tenantReads: c.reads}
+		if got := processorsFor(c.current, c.limit, before, after); got != c.want {
+			t.Errorf("%+v: processorsFor = %d", c, got)
+		}
+	}
+}
+
 func TestReadUsageReportsIdleTime(t *testing.T) {
 	for stat, want := range map[string]time.Duration{
 		"cpu  10 20 30 400 7 0 0 0 0 0\ncpu0 1 2 3 4 5 6\n": 4070 * time.Millisecond,

@@ -82,6 +82,9 @@ func (f *answerBuilder) fillPage(ctx context.Context) error {
 	}
 	room, _ := f.ticket.Room()
 	bytes := min(int64(f.query.WholeBytes), room/PageDivisor)
+	if f.view.Tenant() != "" {
+		bytes = min(bytes, budget.TenantPageBytes)
+	}
 	if scannedKeys(f.view, &f.query.Txn.Txn) < manyKeys {
 		if isFull, err := f.findPage(min(bytes, budget.LargeBytes)); err != nil {
 			return err
