@@ -261,6 +261,6 @@ func (s *Server) openStream(c *gin.Context) error {
 		return err
 	}
 	s.links.Hub.Accept(transport.Connection{Conn: conn, Socket: httpbase.Innermost(conn), Buffered: buffered.Reader,
-		Peer: peer, Role: role, Start: header.Get(transport.HeaderStart), Machine: header.Get(transport.HeaderMachine)})
+		Peer: peer, Role: role, Start: header.Get(transport.HeaderStart)})
 	return nil
 }

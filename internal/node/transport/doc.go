@@ -16,8 +16,7 @@
 //	  |     Connection: Upgrade, Upgrade: x-paxos/1               |
 //	  |     Paxos-From, Paxos-Start, Paxos-To, Paxos-Config       | checks cluster, protocol, node ids,
 //	  |     Paxos-Reads, Paxos-Version, Paxos-Padding             | seeds, certificate and versions
-//	  |     [Paxos-Cluster], [Paxos-Life], [Paxos-Other-Lives],   |
-//	  |     [Paxos-Machine]                                       |
+//	  |     [Paxos-Cluster], [Paxos-Life], [Paxos-Other-Lives]    |
 //	  |<- 101 Switching Protocols --------------------------------|
 //	  |     the same headers, without Paxos-To and Paxos-Config   |
 //	  | checks cluster, Paxos-From and versions                   |
@@ -53,8 +52,7 @@
 //
 // A frame has at most 32 MiB, and a keepalive is sent every 0.5 s. A stream ends after 2 s of silence, when a write
 // takes 2 s, or at a frame that is malformed, names another sender than Paxos-From, or is not for the receiver's role.
-// A stream within one process has no keepalives, and may be silent. The streams between two machines share their
-// keepalives: all end after 2 s in which all are silent, and one after 5 s of its own silence.
+// A stream within one process has no keepalives, and may be silent.
 //
 // Nodes reopen a lost stream within a second. A message is dropped if it is too large, is of another cluster, or does
 // not fit into the queue for its peer (8192 messages, or budget.Shares.Link).

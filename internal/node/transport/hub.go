@@ -242,7 +242,6 @@ func (h *Hub) Accept(c Connection) {
 	h.SetVersions(answer.Header)
 	h.Dialer.SetCluster(answer.Header)
 	h.setLifeHeaders(c.Peer, answer.Header)
-	h.setMachineHeader(answer.Header)
 	if err := writeAtOnce(c.Conn, answer.Write); err != nil {
 		_ = c.Conn.Close()
 		return

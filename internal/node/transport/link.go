@@ -178,7 +178,6 @@ func (l *link) upgrade(s *stream, address, endpoint string) error {
 	l.hub.Dialer.SetCluster(request.Header)
 	l.hub.SetVersions(request.Header)
 	l.hub.setLifeHeaders(l.to, request.Header)
-	l.hub.setMachineHeader(request.Header)
 	s.sentVersion = versionIn(request.Header, HeaderVersion)
 	if err := writeAtOnce(s.Conn, request.Write); err != nil {
 		return err
@@ -217,7 +216,7 @@ func (l *link) upgrade(s *stream, address, endpoint string) error {
 	if err := l.hub.ReceiveLives(s.Role, response.Header); err != nil {
 		return err
 	}
-	s.Start, s.Machine = response.Header.Get(HeaderStart), response.Header.Get(HeaderMachine)
+	s.Start = response.Header.Get(HeaderStart)
 	s.localHub, s.congestedAt = l.hub.machine.hubOf(s), &l.hub.congestedAt
 	return s.Conn.SetDeadline(time.Time{})
 }

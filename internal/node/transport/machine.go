@@ -1,7 +1,6 @@
 package transport
 
 import (
-	"crypto/rand"
 	"sync"
 
 	"paxos/paxos"
@@ -16,9 +15,6 @@ type Machine struct {
 	mu   sync.Mutex
 	hubs map[paxos.NodeID]*Hub
 	sent sentBodies
-
-	name    string // for HeaderMachine
-	watches watches
 }
 
 // Join makes h one of the machine's hubs, until Leave. Call it before the first Send. offer delivers a message from the
@@ -28,7 +24,7 @@ func (m *Machine) Join(h *Hub, offer func(paxos.Envelope) bool) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	if m.hubs == nil {
-		m.hubs, m.name, m.watches.byMachine = map[paxos.NodeID]*Hub{}, rand.Text(), map[string]*machineWatch{}
+		m.hubs = map[paxos.NodeID]*Hub{}
 	}
 	m.hubs[h.self] = h
 }

@@ -1,13 +1,9 @@
 package transport
 
 import (
-	"fmt"
 	"io"
 	"net"
-	"slices"
 	"strings"
-	"sync"
-	"sync/atomic"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -103,85 +99,6 @@ func TestMachineKeepsOnlyItsOwnStreamsOpenWithoutKeepalives(t *testing.T) {
 		<-time.After(2 * readTimeout)
 		if open := acceptor.Streams(); len(open) != 1 || open[0] != "m1-learner" {
 			t.Errorf("after a silence, the streams to %v are open", open)
-		}
-	})
-}
-
-// watchedStream is the far end of a stream from another machine.
-type watchedStream struct {
-	net.Conn
-	writes atomic.Int64 // of the hub
-}
-
-func acceptFromMachine(h *Hub, peer paxos.NodeID, machine string) *watchedStream {
-	near, far := net.Pipe()
-	s := &watchedStream{Conn: far}
-	go h.Accept(Connection{Conn: near, Socket: near, Buffered: near, Peer: peer, Machine: machine})
-	go func() {
-		for b := make([]byte, 2*jumboBytes); ; s.writes.Add(1) {
-			if _, err := far.Read(b); err != nil {
-				return
-			}
-		}
-	}()
-	_, _ = far.Write(appendHeader(nil, markFrame, 0))
-	return s
-}
-
-// keepAlive sends keepalives on a stream for a time.
-func (s *watchedStream) keepAlive(length time.Duration) {
-	for range length / keepaliveInterval {
-		<-time.After(keepaliveInterval)
-		_, _ = s.Write(appendKeepalive(nil))
-	}
-}
-
-func TestWatchEndsStreamsByTheSilenceOfTheirMachine(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		var m Machine
-		h := newMachineHub(t, &m, "m1-acceptor", nil)
-		expectOpen := func(when string, want ...paxos.NodeID) {
-			t.Helper()
-			if synctest.Wait(); !slices.Equal(h.Streams(), want) {
-				t.Errorf("%s, the streams to %v are open, want %v", when, h.Streams(), want)
-			}
-		}
-		active := acceptFromMachine(h, "m2-learner", "m2")
-		acceptFromMachine(h, "m2-proposer", "m2")
-		acceptFromMachine(h, "m3-learner", "m3")
-		active.keepAlive(readTimeout)
-		expectOpen("after m3 was silent", "m2-learner", "m2-proposer")
-		active.keepAlive(watchedReadTimeout - readTimeout)
-		expectOpen("after one stream missed its probe", "m2-learner")
-		<-time.After(readTimeout)
-		if expectOpen("after m2 was silent"); len(m.watches.byMachine) > 0 {
-			t.Errorf("watches without streams remain: %v", m.watches.byMachine)
-		}
-	})
-}
-
-func TestWatchSendsOneKeepaliveForAllStreams(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		const streams, length = 10, 10 * probeInterval
-		var m Machine
-		h := newMachineHub(t, &m, "m1-acceptor", nil)
-		var all []*watchedStream
-		var peers sync.WaitGroup
-		for i := range streams {
-			all = append(all, acceptFromMachine(h, paxos.NodeID(fmt.Sprint("m2-learner", i)), "m2"))
-		}
-		synctest.Wait()
-		for _, s := range all {
-			s.writes.Store(0)
-			peers.Go(func() { s.keepAlive(length) })
-		}
-		peers.Wait()
-		for i, s := range all {
-			probes, keepalives := int64(length/probeInterval), int64(length/keepaliveInterval/streams)
-			if got := s.writes.Load(); got < probes-1 || got > probes+keepalives+1 {
-				t.Errorf("stream %d has had %d writes, want %d probes and up to %d keepalives", i, got, probes,
-					keepalives)
-			}
 		}
 	})
 }

@@ -180,16 +180,6 @@ func (q *sendQueue) addKeepalive() {
 	q.active = false
 }
 
-// sendKeepalive sends a keepalive, unless other bytes are about to be sent.
-func (q *sendQueue) sendKeepalive() {
-	q.mu.Lock()
-	if len(q.partial)+len(q.messages) == 0 {
-		q.partial = appendKeepalive(nil)
-	}
-	q.mu.Unlock()
-	q.wakeStream()
-}
-
 // probe adds keepalives that fill a packet, to detect a link that loses large packets. It also restarts the measurement
 // of the round trip.
 func (q *sendQueue) probe(bytes int) {

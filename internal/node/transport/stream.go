@@ -19,8 +19,7 @@ import (
 // A stream ends if nothing arrives for readTimeout, or if the peer does not accept maxWriteBytes within writeTimeout.
 // So a stalled peer loses its stream and delays no other peer. A node that can receive but not send notices the fault
 // only when its peers end their streams, so readTimeout adds to the time until its health reports show a cut. A stream
-// within one process cannot be cut, so it has no keepalives and no readTimeout. The streams between two machines share
-// theirs (watch.go).
+// within one process cannot be cut, so it has no keepalives and no readTimeout.
 const (
 	keepaliveInterval = 500 * time.Millisecond
 	readTimeout       = 2 * time.Second
@@ -54,7 +53,6 @@ type Connection struct {
 	Peer     paxos.NodeID
 	Role     paxos.RoleName // the role in the peer's certificate; "" without a certificate
 	Start    string         // the peer's Hub.Start, which identifies its process
-	Machine  string         // the peer's HeaderMachine, or ""
 }
 
 // stream is one open connection to a peer, after its handshake. It carries messages, and control frames, which have
@@ -67,8 +65,6 @@ type stream struct {
 	localHub        *Hub          // the peer's hub; nil unless the peer is in this process
 	congestedAt     *atomic.Int64 // the hub's time of last congestion, in Unix nanoseconds
 	gotControlFrame atomic.Bool   // the peer sends its first one as soon as its handshake ends
-	cancel          func()        // ends run
-	watch           *machineWatch // nil unless the stream connects two machines
 
 	machine     *Machine     // this node's; may be nil
 	highestSlot paxos.Slot   // the highest slot sent in an Accept (see abridge); guarded by Hub.sending
@@ -84,10 +80,6 @@ func (s *stream) run(ctx context.Context) error {
 	s.queue.startPacing()
 	s.queue.attach(tlsnet.DirectWriterOf(s.Socket))
 	defer s.queue.detach()
-	if s.cancel = cancel; s.machine != nil && s.Machine != "" && s.localHub == nil {
-		s.watch = s.machine.watches.join(s)
-		defer s.machine.watches.leave(s)
-	}
 	wrote := make(chan error, 1)
 	go func() {
 		wrote <- s.write(ctx)
@@ -98,40 +90,30 @@ func (s *stream) run(ctx context.Context) error {
 	return errors.Join(err, <-wrote)
 }
 
-// progressReader fails when no byte has arrived for readTimeout, or with a watch for watchedReadTimeout. A whole frame
-// may take longer on a slow link.
+// progressReader fails when no byte has arrived for readTimeout. A whole frame may take longer on a slow link.
 type progressReader struct {
 	from     io.Reader
 	conn     net.Conn
-	watch    *machineWatch // may be nil
 	deadline time.Time
 }
 
 func (r *progressReader) Read(b []byte) (int, error) {
 	// Setting a deadline is costly, so move it only in coarse steps. Go may wake even for a deadline that has moved.
 	const granularity = readTimeout / 20
-	timeout := readTimeout
-	if r.watch != nil {
-		timeout = watchedReadTimeout
-	}
-	if now := time.Now(); r.deadline.Sub(now) < timeout-2*granularity {
-		r.deadline = now.Add(timeout - granularity + tuning.UntilNext(granularity))
+	if now := time.Now(); r.deadline.Sub(now) < readTimeout-2*granularity {
+		r.deadline = now.Add(readTimeout - granularity + tuning.UntilNext(granularity))
 		if err := r.conn.SetReadDeadline(r.deadline); err != nil {
 			return 0, err
 		}
 	}
-	n, err := r.from.Read(b)
-	if n > 0 && r.watch != nil {
-		r.watch.heard.Store(true)
-	}
-	return n, err
+	return r.from.Read(b)
 }
 
 // read passes each incoming message to s.handle, until the stream fails or the peer sends an invalid message.
 func (s *stream) read() error {
 	in := frameReader{from: s.Buffered, onControl: s.handleControlFrame}
 	if s.localHub == nil {
-		in.from = bufio.NewReaderSize(&progressReader{from: s.Buffered, conn: s.Conn, watch: s.watch}, readBuffer)
+		in.from = bufio.NewReaderSize(&progressReader{from: s.Buffered, conn: s.Conn}, readBuffer)
 	}
 	for {
 		message, err := in.next()
@@ -178,13 +160,9 @@ func (s *stream) handleControlFrame(kind frameKind) error {
 	return s.queue.handleControlFrame(kind)
 }
 
-// write sends keepalives, probes, and the messages that flush could not write. It combines messages into few writes.
+// write sends keepalives, and the messages that flush could not write. It combines messages into few writes.
 func (s *stream) write(ctx context.Context) error {
-	interval := keepaliveInterval
-	if s.watch != nil {
-		interval = probeInterval
-	}
-	keepalive := time.NewTimer(tuning.UntilNext(interval))
+	keepalive := time.NewTimer(tuning.UntilNext(keepaliveInterval))
 	defer keepalive.Stop()
 	if s.localHub != nil {
 		keepalive.Stop()
@@ -197,7 +175,7 @@ func (s *stream) write(ctx context.Context) error {
 		case <-ctx.Done():
 			return nil
 		case <-keepalive.C:
-			keepalive.Reset(tuning.UntilNext(interval))
+			keepalive.Reset(tuning.UntilNext(keepaliveInterval))
 			s.queue.addKeepalive()
 			if period := tuning.Periods(probeInterval); period != probed {
 				probed = period
