@@ -3,9 +3,10 @@ package consul
 import (
 	"cmp"
 	"encoding/base64"
+	"encoding/json"
 	"fmt"
 
-	json "github.com/go-json-experiment/json/v1" // behaves like encoding/json, and decodes twice as fast
+	fastjson "github.com/go-json-experiment/json/v1"
 
 	"paxos/internal/kv"
 )
@@ -77,6 +78,11 @@ func toJSON(v any) string {
 	return string(b)
 }
 
+// decodeAnnotation decodes an annotation's JSON. A list decodes one for each item, so it uses the faster library.
+func decodeAnnotation(annotation *kv.KeyValue, into any) error {
+	return fastjson.Unmarshal([]byte(annotation.Value), into)
+}
+
 // isCurrent reports whether a key exists, and an annotation belongs to it and not to a deleted key of the same name.
 // The other APIs delete a key without deleting its annotation.
 func isCurrent(key, annotation *kv.KeyValue) bool {
@@ -90,7 +96,7 @@ func entryOf(name string, key, annotation *kv.KeyValue) (entry, error) {
 		return e, nil
 	}
 	var x extras
-	if err := json.Unmarshal([]byte(annotation.Value), &x); err != nil {
+	if err := decodeAnnotation(annotation, &x); err != nil {
 		return entry{}, fmt.Errorf("the flags and the lock of key %q cannot be read: %w", name, err)
 	}
 	e.Flags, e.LockIndex, e.ModifyIndex = x.Flags, x.LockIndex, index(max(key.Mod, annotation.Mod))

@@ -5,14 +5,13 @@ import (
 	"cmp"
 	"encoding/binary"
 	"encoding/hex"
+	"encoding/json"
 	"fmt"
 	"math"
 	"regexp"
 	"slices"
 	"strings"
 	"time"
-
-	json "github.com/go-json-experiment/json/v1" // behaves like encoding/json, and decodes twice as fast
 
 	"paxos/internal/kv"
 	"paxos/internal/store/catalog"
@@ -183,7 +182,7 @@ func sessionOf(annotation *kv.KeyValue) (*session, error) {
 		CreateIndex: index(annotation.Create),
 		ModifyIndex: index(annotation.Mod),
 	}
-	if err := json.Unmarshal([]byte(annotation.Value), &s.sessionOptions); err != nil {
+	if err := decodeAnnotation(annotation, &s.sessionOptions); err != nil {
 		return nil, fmt.Errorf("session %q cannot be read: %w", s.ID, err)
 	}
 	if s.NodeChecks == nil {

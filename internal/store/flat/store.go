@@ -196,11 +196,13 @@ func auditEntryOf(by store.Caller, q *query.Query, revision kv.Revision) auditlo
 	e := by.AuditEntry(q.Kind.String())
 	if q.Kind == query.Read {
 		e = store.CommandEntry(by, kv.Encode(q.Txn))
+	} else {
+		e.Subject = q.Name // in a read, Name is a separator
 	}
 	if q.Span != (kv.Span{}) {
 		e.Verb, e.Keys = query.History.String(), []auditlog.Key{auditlog.KeyOf(q.Span)}
 	}
-	e.Subject, e.Revision = q.Name, paxos.Number(revision)
+	e.Revision = paxos.Number(revision)
 	return e
 }
 
