@@ -2,6 +2,7 @@ package budget
 
 import (
 	"context"
+	"fmt"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -15,13 +16,17 @@ const (
 	tenantDivisor = 8
 	// maxCredit is how long a tenant's unused share accumulates. It lets an occasional list run at full speed.
 	maxCredit = 4 * time.Second
-	// maxDebt bounds the wait after one read, so that the next page of a list does not time out.
-	maxDebt = 2 * time.Second
+	// maxDebt bounds the wait after one read, so that the tenant's next read does not exceed the default timeout. The
+	// rest of a larger debt is forgiven.
+	maxDebt = 750 * time.Millisecond
 	// sentBytesPerMicrosecond estimates the processor time for sending an answer, which happens after its turn.
 	sentBytesPerMicrosecond = 400
 	// TenantPageBytes limits a tenant's page of keys, so that encoding it takes only a few milliseconds at a time.
 	TenantPageBytes = 1 << 20
 )
+
+// ErrTenantBusy is the ErrBusy of a read that has waited in vain for its tenant's share.
+var ErrTenantBusy = fmt.Errorf("%w: this user's own large reads have used up its share", ErrBusy)
 
 // tenantReads counts the large reads of tenants in this process.
 var tenantReads atomic.Uint64
@@ -59,8 +64,8 @@ func (p *tenantPacer) accountOf(user string) *tenantAccount {
 	return p.byUser[user]
 }
 
-// charge records that a tenant has used a processor for a time, and is about to send bytes. It returns how long the tenant's
-// share needs to pay for all its reads.
+// charge records that a tenant has used a processor for a time, and is about to send bytes. It returns how long the
+// tenant's share needs to pay for all its reads.
 func (p *tenantPacer) charge(user string, worked time.Duration, sent int64) time.Duration {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -87,16 +92,20 @@ func (t *Ticket) SetTenant(user string) {
 	}
 }
 
-// workAsTenant is Work for a tenant. It first waits until the tenant's earlier reads are paid for.
-func (t *Ticket) workAsTenant(ctx context.Context, work func() error) error {
+// workAsTenant is Work for a tenant. It first waits until the tenant's earlier reads are paid for. Further work on the
+// same answer does not wait, because the request already holds that answer's memory.
+func (t *Ticket) workAsTenant(ctx context.Context, isUrgent bool, work func() error) error {
 	pacer := &t.derived.tenants
-	permit := pacer.newPermit(t.tenant)
-	if err := permit.Reserve(ctx, 1, t.remainingWait()); err != nil {
-		return err
+	var debt time.Duration
+	if t.turn == nil {
+		permit := pacer.newPermit(t.tenant)
+		permit.Urgent = isUrgent
+		if permit.Reserve(ctx, 1, t.remainingWait()) != nil {
+			return ErrTenantBusy
+		}
+		defer func() { time.AfterFunc(debt, permit.Release) }()
 	}
 	tenantReads.Add(1)
-	var debt time.Duration
-	defer func() { time.AfterFunc(debt, permit.Release) }()
 	return t.workInTurn(ctx, func() error {
 		begun := time.Now()
 		t.answerSize = 0

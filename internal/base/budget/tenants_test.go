@@ -82,6 +82,40 @@ func TestTenantWaitsOnlyForItsOwnReadsBeyondItsCredit(t *testing.T) {
 	})
 }
 
+func TestTenantsWatcherPassesItsLists(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		b := New(Limits{Processors: 2}, true)
+		_, _ = largeRead(&b, "b", time.Minute, 0)
+		var lists sync.WaitGroup
+		defer lists.Wait()
+		for range 2 {
+			lists.Go(func() { _, _ = largeRead(&b, "b", time.Second, 0) })
+		}
+		synctest.Wait()
+		watcher, begun := new(b.Ticket(t.Context(), "b", nil, time.Minute)), time.Now()
+		defer watcher.Release()
+		watcher.SetTenant("b")
+		if err := watcher.WorkForWatcher(watcher, func() error { return nil }); err != nil ||
+			time.Since(begun) != maxDebt {
+			t.Errorf("the watcher got %v after %v, want its turn after %v", err, time.Since(begun), maxDebt)
+		}
+	})
+}
+
+func TestTenantWaitsOnceForOneAnswer(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		b := New(Limits{Processors: 2}, true)
+		ticket := new(b.Ticket(t.Context(), "b", nil, 0))
+		defer ticket.Release()
+		ticket.SetTenant("b")
+		for _, step := range []string{"read", "encode"} {
+			if err := ticket.Work(ticket, func() error { <-time.After(time.Minute); return nil }); err != nil {
+				t.Errorf("%s: %v", step, err)
+			}
+		}
+	})
+}
+
 func TestTenantPaysForSendingASharedAnswer(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		b := New(Limits{Processors: 2}, true)
@@ -95,8 +129,8 @@ func TestTenantPaysForSendingASharedAnswer(t *testing.T) {
 			sharer.Release()
 		}
 		_, _ = largeRead(&b, "b", 0, 0)
-		if err := holder.Work(holder, func() error { return nil }); !errors.Is(err, ErrBusy) {
-			t.Errorf("a read without patience ends with %v, want ErrBusy", err)
+		if err := holder.Work(holder, func() error { return nil }); !errors.Is(err, ErrTenantBusy) {
+			t.Errorf("a read without patience ends with %v, want ErrTenantBusy", err)
 		}
 	})
 }

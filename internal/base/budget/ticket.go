@@ -186,7 +186,7 @@ func (t *Ticket) Force(cost int64) {
 	}
 }
 
-// Share reserves room for the copies of an answer that the ticket holder has, and reports whether it did. If so, it
+// Share reserves room for the copies of an answer that holder has reserved, and reports whether it did. If so, it
 // calls done when the answer is dropped. If holder belongs to a tenant, that tenant pays for the sending.
 func (t *Ticket) Share(holder *Ticket, size int64, done func()) bool {
 	if t == nil || size+t.copies(size) <= FreeBytes {

@@ -25,7 +25,15 @@ type processorTurn struct {
 
 // Work waits for the caller's turn at a processor, and then calls work, which should be CPU-bound and must not block.
 // It returns the error of work, or ErrBusy.
-func (t *Ticket) Work(ctx context.Context, work func() error) error {
+func (t *Ticket) Work(ctx context.Context, work func() error) error { return t.work(ctx, false, work) }
+
+// WorkForWatcher is like Work, but passes the reads of the same tenant that wait for its share of the processors. A
+// watcher that falls too far behind must list all keys again.
+func (t *Ticket) WorkForWatcher(ctx context.Context, work func() error) error {
+	return t.work(ctx, true, work)
+}
+
+func (t *Ticket) work(ctx context.Context, isUrgent bool, work func() error) error {
 	if t == nil {
 		return work()
 	}
@@ -33,7 +41,7 @@ func (t *Ticket) Work(ctx context.Context, work func() error) error {
 		t.turn.end()
 	}
 	if t.tenant != "" {
-		return t.workAsTenant(ctx, work)
+		return t.workAsTenant(ctx, isUrgent, work)
 	}
 	return t.workInTurn(ctx, work)
 }

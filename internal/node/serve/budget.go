@@ -10,6 +10,8 @@ import (
 var (
 	ErrBusy = NewError(Overloaded, budget.ErrBusy.Error(),
 		"nothing was changed; try again in a second, or ask another node; paxosctl explain names the heaviest callers")
+	ErrTenantBusy = NewError(Overloaded, "this user's lists and scans have used up its share of this node's processors",
+		"nothing was changed; send fewer large reads at once, or give them a longer timeout")
 	ErrConnections = NewError(Overloaded, "this node has no memory or files left for more connections",
 		"nothing was changed; try again in a second, ask another node, or raise this node's memory or ulimit -n")
 	ErrAnswerTooLarge = NewError(TooLarge, budget.ErrTooLarge.Error()+
@@ -31,6 +33,8 @@ func IsAnswerTooLarge(err error) bool {
 // FromBudget converts an error of package budget, and returns any other error unchanged.
 func FromBudget(err error) error {
 	switch {
+	case errors.Is(err, budget.ErrTenantBusy):
+		return ErrTenantBusy
 	case errors.Is(err, budget.ErrBusy):
 		return ErrBusy
 	case errors.Is(err, budget.ErrTooLarge):

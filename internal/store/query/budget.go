@@ -50,7 +50,7 @@ func (f *answerBuilder) fillThrottled(ctx context.Context) error {
 		} else if f.answer.Next > f.answer.Revision || t.HasAnswer() {
 			return f.load()
 		}
-		return t.Work(ctx, func() error {
+		return t.WorkForWatcher(ctx, func() error {
 			_, free := t.Room()
 			return f.fill(max(free/historyDivisor, budget.LargeBytes))
 		})
