@@ -1,6 +1,7 @@
 package ctl
 
 import (
+	"context"
 	"encoding/json"
 	"fmt"
 	"net/http"
@@ -102,5 +103,22 @@ func TestWatchDistinguishesInitialKeysFromChanges(t *testing.T) {
 		if got.code != c.code || !strings.HasPrefix(got.stdout, c.out) || !strings.Contains(got.stderr, c.err) {
 			t.Errorf("arguments %q, %d resyncs: %v", c.more, c.resyncs, got)
 		}
+	}
+}
+
+func TestWatchFailsIfItEndsAmidTheInitialKeys(t *testing.T) {
+	ctx, timeOut := context.WithCancel(t.Context())
+	defer timeOut()
+	addr := startServer(t, func(w http.ResponseWriter, r *http.Request) {
+		if r.URL.Query().Has("page") {
+			timeOut()
+			<-r.Context().Done()
+			return
+		}
+		fmt.Fprint(w, `{"keys":[{"key":"a/b","value":"v"}],"count":"2","revision":"9","more":true,"page":"next"}`)
+	})
+	if got := run(ctx, nil, "watch", "a/", "--initial", "--endpoints", addr); got.code == ExitOK ||
+		!strings.Contains(got.stdout, "a/b") {
+		t.Errorf("unexpected result: %v", got)
 	}
 }

@@ -1,6 +1,7 @@
 package keys
 
 import (
+	"cmp"
 	"context"
 	"encoding/base64"
 	"errors"
@@ -25,6 +26,7 @@ type watcher struct {
 	from       uint64
 	initial    bool // --initial
 	sawInitial bool // the initial keys were shown at least once
+	listing    bool // the initial keys are incomplete
 	singleKey  bool
 	prefix     bool // --prefix, which is the default
 	end        string
@@ -51,8 +53,8 @@ func Watch(env *cli.Env) *cobra.Command {
 	cmd := &cobra.Command{
 		Use: "watch PREFIX [-- COMMAND...]", Short: "Shows changes of keys as they happen.",
 		Long: `It shows every change below PREFIX exactly once, even if nodes fail. -o json prints one line for
-each revision. Exit code 3: the history is compacted. Exit code 5: no node answered before
---timeout.
+each revision. Exit code 3: the history is compacted. Exit code 5: --timeout passed before a
+node answered, or before all initial keys were shown.
 
 --initial first shows the current keys, as type "present". In JSON the field "present" is "begin"
 (discard what you have), "keys" or "end". If the watch falls behind a compaction, all keys are shown
@@ -187,14 +189,24 @@ func (w *watcher) checkStreamOpened(p *cli.Cluster) error {
 		Err: fmt.Errorf("nothing was watched: %s", sentence)}).Because(w.lastErr)
 }
 
+// checkListed returns an error if the watch has ended amid its initial keys.
+func (w *watcher) checkListed() error {
+	if !w.listing {
+		return nil
+	}
+	return exit.Errorf(exit.Unavailable, "repeat it with a longer --timeout",
+		"the watch has ended before all current keys were shown")
+}
+
 // follow watches span until ctx ends or --limit is reached. It prints each change, or runs program for it.
 func (w *watcher) follow(ctx context.Context, p *cli.Cluster, span client.KeySpan, program []string) error {
 	defer time.AfterFunc(noteAfter, func() { w.noteWaiting(p) }).Stop()
 	seen := 0
+	w.listing = w.initial
 	for changes, err := range p.Watch(ctx, span, w.options(ctx)...) {
 		switch {
 		case ctx.Err() != nil:
-			return w.checkStreamOpened(p) // Ctrl-C and --timeout are the normal ways to stop
+			return cmp.Or(w.checkStreamOpened(p), w.checkListed()) // Ctrl-C and --timeout are the normal ways to stop
 		case errors.Is(err, client.ErrCompacted):
 			return w.errCompacted(err)
 		case err != nil:
@@ -247,6 +259,7 @@ func (w *watcher) noteInitialKeys(c client.Changes, hasProgram bool) error {
 		w.Note("the history was compacted before the next change was shown: all keys are shown again")
 	}
 	w.sawInitial = w.sawInitial || c.Present != ""
+	w.listing = c.Present != "" && c.Present != client.PresentEnd
 	return nil
 }
 
