@@ -65,7 +65,7 @@ func drillChartArchive(w *testEnv) {
 	w.wantText(w.readArchive("show", archiveURL), "AWS_CA_BUNDLE")
 	w.t.Setenv("AWS_CA_BUNDLE", filepath.Join(r.dir, "bucket-ca.crt"))
 
-	r.runSection("With the chart")
+	r.runSection("Start the follower", "With Helm")
 	w.wantText(w.paxosctl("explain"), "access: closed")
 	w.awaitArchive()
 	w.exposeClients()
@@ -74,12 +74,12 @@ func drillChartArchive(w *testEnv) {
 	acknowledged := w.deleteNamespaceUnderWrites()
 	undo()
 
-	r.runSection("Into the chart")
+	r.runSection("Restore a lost cluster", "With Helm")
 	w.exposeClients()
 	w.wantOutsidersRefused()
 	defer w.useProgramCredentials("https")()
 	w.checkRestored(acknowledged)
-	r.runSection("With the chart")
+	r.runSection("Start the follower", "With Helm")
 	w.awaitArchive() // of the new cluster
 }
 

@@ -44,15 +44,15 @@ func (w *testEnv) newDocRunner() *docRunner {
 	return r
 }
 
-// runSection runs the commands below a heading, and returns the last result.
-func (r *docRunner) runSection(heading string) (last commandResult) {
+// runSection runs the commands below a heading, named as for markdown.CommandsUnder, and returns the last result.
+func (r *docRunner) runSection(headings ...string) (last commandResult) {
 	r.t.Helper()
 	text, err := os.ReadFile(filepath.Join(root, r.page))
 	r.must(err)
 	page := strings.ReplaceAll(string(text), "```"+cmp.Or(r.fence, "sh"), "```sh")
-	commands := markdown.CommandsUnder(page, heading)
+	commands := markdown.CommandsUnder(page, headings...)
 	if len(commands) == 0 {
-		r.t.Fatalf("%s has no commands under %q", r.page, heading)
+		r.t.Fatalf("%s has no commands under %q", r.page, headings)
 	}
 	for _, line := range commands {
 		last = r.mustShell(line)

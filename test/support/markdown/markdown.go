@@ -101,9 +101,13 @@ func commands(lines []string) []string {
 	return list
 }
 
-// CommandsUnder returns the commands between a heading of a page and the next heading.
-func CommandsUnder(page, heading string) (commands []string) {
-	_, section, _ := strings.Cut(page, "# "+heading+"\n")
+// CommandsUnder returns the commands between a heading of a page and the next heading. If the page has that heading
+// several times, name the heading of its task before it.
+func CommandsUnder(page string, headings ...string) (commands []string) {
+	section := page
+	for _, heading := range headings {
+		_, section, _ = strings.Cut(section, "# "+heading+"\n")
+	}
 	section, _, _ = strings.Cut(section, "\n##")
 	for _, b := range Blocks(strings.Split(section, "\n")) {
 		commands = append(commands, b.Commands...)
