@@ -12,8 +12,9 @@ import (
 	"paxos/paxos"
 )
 
-// drillMemberChanges follows docs/operate/members.md#on-kubernetes under load: three acceptors become five and three
-// again, and then every acceptor and learner is replaced. No write may fail. It leaves nothing deployed.
+// drillMemberChanges follows docs/operate/members.md with the deploy script, under load: three acceptors become five
+// and three again, and then every acceptor and learner is replaced. No write may fail. It leaves nothing
+// deployed.
 func drillMemberChanges(w *testEnv) {
 	defer w.wipe()
 	before := w.restartCounts()
