@@ -56,10 +56,19 @@ func (p page) codeBlocks() []string {
 	return list
 }
 
-// targets returns the targets of the links in a page's prose, in order.
+// targets returns the targets of the links in a page's prose, in order. A link to one of the page's own headings
+// becomes that heading's number, which is the same in each language.
 func (p page) targets() []string {
-	var list []string
+	var headings, list []string
+	for _, line := range p.prose() {
+		if headingPattern.MatchString(line) {
+			headings = append(headings, "#"+anchorOf(strings.TrimLeft(line, "# ")))
+		}
+	}
 	for _, l := range links(p) {
+		if i := slices.Index(headings, l.target); i >= 0 {
+			l.target = fmt.Sprint("#", i)
+		}
 		list = append(list, l.target)
 	}
 	return list
