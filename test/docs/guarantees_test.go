@@ -22,7 +22,7 @@ const (
 	testingPage    = "docs/design/testing.md"
 )
 
-// sectionsWithoutGuarantees lists the sections whose sentences need not cite a test. "" is the text before the first
+// sectionsWithoutGuarantees lists the sections whose claims need not cite a test. "" is the text before the first
 // heading. All other sections, including new ones, state guarantees.
 var sectionsWithoutGuarantees = []string{"", "Limits", "Not held by a test"}
 
@@ -32,8 +32,10 @@ var (
 	citationPattern    = regexp.MustCompile("\\((`[a-z0-9_/]+` [^()]+)\\)")
 	partPattern        = regexp.MustCompile("^`([a-z0-9_/]+)` (.+)$")
 	checkerCallPattern = regexp.MustCompile(`w\.object\("([a-z-]+)"`)
-	sentenceEnd        = regexp.MustCompile(`[.!?](\s|$)`)
 	quotePattern       = regexp.MustCompile("`[^`]*`")
+	// footnotePattern is a footnote, which has a citation without its parentheses. markPattern refers to one.
+	footnotePattern = regexp.MustCompile(`^(\[\^[a-z0-9-]+\]): (.+)$`)
+	markPattern     = regexp.MustCompile(`\[\^[a-z0-9-]+\]`)
 )
 
 // citableNames holds the names that a page may cite: tests, checkers (the invariants that the simulator and the audit
@@ -148,12 +150,10 @@ func (p *citableNames) has(t *testing.T, dir, kind, name string) bool {
 // claim is a bullet, a paragraph, or a row of a table, joined into one line.
 type claim struct {
 	section string
-	line    int
 	text    string
-	row     bool
 }
 
-// claims returns the claims of a page. Headings and table headers are not claims.
+// claims returns the claims of a page. Headings, table headers and footnotes are not claims.
 func claims(p page) (list []claim) {
 	section, inClaim := "", false
 	lines := markdown.Prose(p.lines)
@@ -166,10 +166,10 @@ func claims(p page) (list []claim) {
 		switch {
 		case isTitle:
 			section, inClaim = title, false
-		case trimmed == "" || strings.HasPrefix(trimmed, "#") || isHeader:
+		case trimmed == "" || strings.HasPrefix(trimmed, "#") || isHeader || footnotePattern.MatchString(line):
 			inClaim = false
 		case !inClaim || row || strings.HasPrefix(trimmed, "- "):
-			list, inClaim = append(list, claim{section, i + 1, strings.TrimPrefix(trimmed, "- "), row}), true
+			list, inClaim = append(list, claim{section, strings.TrimPrefix(trimmed, "- ")}), true
 		default:
 			list[len(list)-1].text += " " + trimmed
 		}
@@ -177,63 +177,59 @@ func claims(p page) (list []claim) {
 	return list
 }
 
-// sentences returns the parts of a claim that each need a citation.
-func (c claim) sentences() (list []string) {
-	if c.row {
-		return []string{c.text}
+// footnotes returns the citations in a page's footnotes, by their marks.
+func footnotes(t *testing.T, p page) map[string]string {
+	t.Helper()
+	citations := map[string]string{}
+	for _, line := range p.prose() {
+		if m := footnotePattern.FindStringSubmatch(line); m != nil {
+			if citations[m[1]] != "" {
+				t.Errorf("%s has the footnote %s twice", p.path, m[1])
+			}
+			citations[m[1]] = m[2]
+		}
 	}
-	text := c.text
-	// A full stop in quotes or parentheses does not end a sentence.
-	hidden := quotePattern.ReplaceAllStringFunc(citationPattern.ReplaceAllStringFunc(text, mask), mask)
-	from := 0
-	for _, at := range sentenceEnd.FindAllStringIndex(hidden, -1) {
-		list, from = append(list, strings.TrimSpace(text[from:at[1]])), at[1]
-	}
-	if rest := strings.TrimSpace(text[from:]); rest != "" {
-		list = append(list, rest)
-	}
-	return list
+	return citations
 }
 
-func mask(s string) string { return strings.Repeat("x", len(s)) }
-
-// checkPage lists a page's problems: citations of things that do not exist, and sentences without a citation, except in
-// exempt sections.
-func (p *citableNames) checkPage(t *testing.T, page page, isExempt func(section string) bool) (problems []string,
-	citations int) {
-	t.Helper()
-	for _, c := range claims(page) {
-		for _, s := range c.sentences() {
-			named := citationPattern.FindAllStringSubmatch(s, -1)
-			if len(named) == 0 && !isExempt(c.section) {
-				problems = append(problems, "no test is named: "+s)
+// Each claim of the page of guarantees must have a footnote of its own, which cites tests. The cited tests, checkers,
+// faults, transcripts and mutants must exist.
+func TestEveryGuaranteeCitesATest(t *testing.T) {
+	names, p := loadCitableNames(t), readPages(t, guaranteesPage)[0]
+	unused := footnotes(t, p)
+	if len(unused) < 50 {
+		t.Errorf("%s has only %d footnotes: the test looks for the wrong thing", p.path, len(unused))
+	}
+	for _, c := range claims(p) {
+		marks := markPattern.FindAllString(c.text, -1)
+		if len(marks) == 0 && !slices.Contains(sectionsWithoutGuarantees, c.section) {
+			t.Errorf("%s: no test is named: %s", p.path, c.text)
+		}
+		for _, mark := range marks {
+			citation, found := unused[mark]
+			if !found {
+				t.Errorf("%s: the footnote %s is missing, or belongs to another promise", p.path, mark)
+				continue
 			}
-			for _, m := range named {
-				citations++
-				for _, w := range p.missingNames(t, m[1]) {
-					problems = append(problems, "there is no "+w)
-				}
+			delete(unused, mark)
+			for _, name := range names.missingNames(t, citation) {
+				t.Errorf("%s: %s: there is no %s", p.path, mark, name)
 			}
 		}
 	}
-	return problems, citations
+	for mark := range unused {
+		t.Errorf("%s: no promise has the footnote %s", p.path, mark)
+	}
 }
 
-// Each sentence of the page of guarantees must cite a test. The cited tests, checkers, faults, transcripts and mutants
-// must exist.
-func TestEveryGuaranteeCitesATest(t *testing.T) {
-	p := loadCitableNames(t)
-	problems, citations := p.checkPage(t, readPages(t, guaranteesPage)[0],
-		func(section string) bool { return slices.Contains(sectionsWithoutGuarantees, section) })
-	for _, w := range problems {
-		t.Errorf("%s: %s", guaranteesPage, w)
-	}
-	if citations < 50 {
-		t.Errorf("%s names tests in %d places only: the test looks for the wrong thing", guaranteesPage, citations)
-	}
-	problems, _ = p.checkPage(t, readPages(t, testingPage)[0], func(string) bool { return true })
-	for _, w := range problems {
-		t.Errorf("%s: %s", testingPage, w)
+func TestTestingPageCitesExistingTests(t *testing.T) {
+	names := loadCitableNames(t)
+	for _, c := range claims(readPages(t, testingPage)[0]) {
+		for _, m := range citationPattern.FindAllStringSubmatch(c.text, -1) {
+			for _, name := range names.missingNames(t, m[1]) {
+				t.Errorf("%s: there is no %s", testingPage, name)
+			}
+		}
 	}
 }
 
