@@ -107,6 +107,9 @@ test('the first screen links to the course, in the reader\'s language', async ()
     page.getByRole('link', { name: 'Faça o curso' }).click()]);
   await course.getByRole('heading', { name: 'O Paxos em quatro arquivos' }).waitFor({ timeout: 60000 });
   assert.doesNotMatch(await course.locator('main').innerText(), /`|\*\*|\]\(|&\w+;/, 'raw Markdown');
+  await course.getByRole('link', { name: 'O Paxos em quatro arquivos' }).first().click();
+  const heading = await course.getByRole('heading', { name: 'O Paxos em quatro arquivos' }).boundingBox();
+  assert.ok(heading && heading.y < 700, 'the table of contents does not lead to the heading');
 });
 
 test('a value is sent with the keyboard, and replayed, in Portuguese and without motion', async () => {

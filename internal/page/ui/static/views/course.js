@@ -8,10 +8,23 @@ import { loaded } from '../parts/failure.js';
 /** @typedef {import('../vendor/marked.js').Token} Token */
 
 /**
+ * An entry of the table of contents. It scrolls to its heading, because the address's hash selects the view.
+ * @param {{text: string}} props
+ */
+function ContentsLink({ text }) {
+  const scroll = (/** @type {Event} */ event) => {
+    event.preventDefault();
+    [...document.querySelectorAll('.course h2')].find((heading) => heading.textContent === text)?.scrollIntoView();
+  };
+  return html`<a href="#/course" onClick=${scroll}>${text}</a>`;
+}
+
+/**
  * A link of the course. The cluster does not serve the files that it leads to, so this names them.
  * @param {{link: import('../vendor/marked.js').Tokens.Link}} props
  */
 function Reference({ link: { href, text, tokens } }) {
+  if (href.startsWith('#')) return html`<${ContentsLink} text=${text} />`;
   const path = new URL(href, 'file:///docs/guides/').pathname.slice(1);
   return html`${show(tokens)}${text !== href && text !== path && html` <small>(${path})</small>`}`;
 }
