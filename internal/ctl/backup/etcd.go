@@ -88,13 +88,14 @@ func copyError(name string, err error) error {
 }
 
 // showEtcd prints what a file of etcd holds. It fails if no cluster could be restored from the file.
+// It prints no time: the snapshot holds none, and the time of the file may be that of a copy.
 func (l *loader) showEtcd(ctx context.Context, name string, from source, stream io.Reader) error {
 	b, err := l.loadEtcd(ctx, name, from, stream)
 	if err != nil {
 		return err
 	}
 	b.bytes = b.etcd.Bytes
-	if err := l.showLoaded(b, from.modified); err != nil {
+	if err := l.showLoaded(b); err != nil {
 		return err
 	}
 	return incompatibleError(l.Printer, name, b.etcd.Unimportable, "change these in etcd, and take another snapshot")

@@ -104,7 +104,7 @@ func (l *loader) loadNamed(ctx context.Context, name string) (*loadedBackup, err
 	}
 	l.files = append(l.files, from)
 	b, err := l.loadOpened(ctx, name, from)
-	if err == nil && from.modified != nil {
+	if err == nil && from.modified != nil && b.etcd == nil { // the time of a snapshot of etcd is unknown
 		b.time = *from.modified
 	}
 	return b, err

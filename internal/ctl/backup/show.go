@@ -126,7 +126,7 @@ func (l *loader) readBackup(ctx context.Context, args []string, readArchive func
 		if err != nil {
 			return err
 		}
-		return l.showLoaded(b, nil)
+		return l.showLoaded(b)
 	}
 	return l.showNamed(ctx, args[0], decode)
 }
@@ -156,12 +156,12 @@ func (l *loader) showNamed(ctx context.Context, path string, decode stateDecoder
 }
 
 // showLoaded counts and prints the contents of a state that is already loaded.
-func (l *loader) showLoaded(b *loadedBackup, modified *time.Time) error {
+func (l *loader) showLoaded(b *loadedBackup) error {
 	var counter stateCounter
 	if _, err := b.state.WriteTo(io.MultiWriter(&counter, l.NewMeter("counted"))); err != nil {
 		return err
 	}
-	return l.showCounted(b, &counter, modified)
+	return l.showCounted(b, &counter, nil)
 }
 
 func (l *loader) showCounted(b *loadedBackup, counter *stateCounter, modified *time.Time) error {
