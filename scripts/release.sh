@@ -176,7 +176,7 @@ END
 )
 
 write_chart() {
-  cp -r -L packaging/chart "$WORK/paxos"
+  cp -r packaging/chart "$WORK/paxos"
   sed -E -i "s/^(version|appVersion): .*/\\1: \"$VERSION\"/" "$WORK/paxos/Chart.yaml"
   sed -i "s#^  repository: paxos\$#  repository: \"$IMAGE\"#" "$WORK/paxos/values.yaml"
   [[ -z $URL ]] || printf 'home: "%s"\n' "$URL" >>"$WORK/paxos/Chart.yaml"

@@ -12,7 +12,7 @@ import (
 	corev1 "k8s.io/api/core/v1"
 )
 
-var rewrite = flag.Bool("rewrite", false, "write the PrometheusRule anew from rules.yaml")
+var rewrite = flag.Bool("rewrite", false, "write the PrometheusRule and the chart's files anew from their sources")
 
 const ruleHead = `# Written from components/monitoring/rules.yaml; change it there:
 # cd test/manifests && go test -run TestThePrometheusRule -rewrite

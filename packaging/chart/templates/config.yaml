@@ -1,5 +1,5 @@
 {{- if include "paxos.enabled" . }}
-{{- /* The defaults are those of k8s/base/config.yaml. */}}
+{{- /* files/config.yaml is a copy of k8s/base/config.yaml: change it there. */}}
 {{- $data := omit (.Files.Get "files/config.yaml" | fromYaml).data "PAXOS_ACCEPTORS" "PAXOS_LEARNERS"
   "PAXOS_INSECURE" }}
 {{- $access := include "paxos.access" . | fromJson }}

@@ -1,5 +1,5 @@
 {{- if include "paxos.enabled" . }}
-{{- /* The rules and the dashboard are those of k8s/components/monitoring. */}}
+{{- /* The rules and the dashboard are copies from k8s/components/monitoring: change them there. */}}
 {{- if .Values.monitoring.enabled }}
 {{- $labels := merge (printf "{%s}" (include "paxos.labels" .) | fromYaml) .Values.monitoring.labels | toJson }}
 apiVersion: monitoring.coreos.com/v1
