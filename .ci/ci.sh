@@ -119,9 +119,9 @@ part_etcd() {
 }
 
 part manifests 600 test/manifests k8s packaging/chart internal/{node/config,store/storeconfig} \
-  docs/reference/settings.md Dockerfile go.mod
+  packaging/linux/scrape.yaml docs/reference/settings.md Dockerfile go.mod
 part_manifests() {
-  reads k8s packaging/chart docs/reference/settings.md Dockerfile 'compose*.yaml'
+  reads k8s packaging/{chart,linux/scrape.yaml} docs/reference/settings.md Dockerfile 'compose*.yaml'
   builds ./cmd/paxosctl
   need_forge helm:kubernetes-helm=4.2.0
   lint_new test/manifests test/manifests $full
@@ -130,7 +130,7 @@ part_manifests() {
   tests -C test/manifests ./...
 }
 
-part packaging 300 packaging scripts/release.sh Dockerfile go.mod
+part packaging 300 packaging k8s/components/monitoring scripts/release.sh Dockerfile go.mod
 part_packaging() {
   need shellcheck
   lint_new packaging packaging $full

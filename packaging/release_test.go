@@ -54,7 +54,8 @@ func TestRelease(t *testing.T) {
 		for _, list := range []string{"dpkg -c paxos_1.0.0_arm64.deb", "rpm -q -l -p paxos_1.0.0_arm64.rpm"} {
 			wantContains(t, shell(t, dist, list), "/usr/bin/paxosctl", "/usr/bin/paxos-node", "/usr/bin/kubectl-paxos",
 				"/etc/paxos/paxos.env", "/system/paxos.service", "/system/paxos-archive.service",
-				"/man1/paxosctl-put.1.gz", "/completions/paxosctl")
+				"/man1/paxosctl-put.1.gz", "/completions/paxosctl", "/usr/share/paxos/monitoring/rules.yaml",
+				"/usr/share/paxos/monitoring/dashboard.json", "/usr/share/paxos/monitoring/scrape.yaml")
 		}
 	})
 	t.Run("archive", func(t *testing.T) {

@@ -133,13 +133,19 @@ write_shared() {
   cp "$SHARED/THIRD-PARTY-LICENCES" "$DIST"
 }
 
+# write_monitoring collects the files for Prometheus and Grafana.
+write_monitoring() {
+  mkdir "$SHARED/monitoring"
+  cp k8s/components/monitoring/{rules.yaml,dashboard.json} packaging/linux/scrape.yaml "$SHARED/monitoring"
+}
+
 # write_archive OS ARCH
 write_archive() {
   local name=paxos_${VERSION}_$1_$2
   cp -r -l "$WORK/bin/$1_$2" "$WORK/$name"
   ln -s paxosctl "$WORK/$name/kubectl-paxos"
   cp -r "$SHARED"/{man,completions,copyright,THIRD-PARTY-LICENCES,CHANGELOG.md} docs/operate/install.md "$WORK/$name"
-  [[ $1 != linux ]] || cp packaging/linux/paxos.* "$WORK/$name"
+  [[ $1 != linux ]] || cp -r packaging/linux/paxos.* "$SHARED/monitoring" "$WORK/$name"
   pack -C "$WORK" "$name" | gzip -n >"$DIST/$name.tar.gz"
 }
 
@@ -196,6 +202,7 @@ write_release() {
   done
   echo "packing" >&2
   write_shared
+  write_monitoring
   write_chart
   for platform in "${TARGETS[@]}"; do
     write_archive "${platform%/*}" "${platform#*/}"

@@ -32,6 +32,11 @@ contents:
   - {src: completions/paxosctl.fish, dst: /usr/share/fish/vendor_completions.d/paxosctl.fish}
   - {src: completions/paxosctl.zsh, dst: /usr/share/zsh/vendor-completions/_paxosctl, packager: deb}
   - {src: completions/paxosctl.zsh, dst: /usr/share/zsh/site-functions/_paxosctl, packager: rpm}
+  - {dst: /usr/share/paxos, type: dir}
+  - {dst: /usr/share/paxos/monitoring, type: dir}
+  - {src: monitoring/rules.yaml, dst: /usr/share/paxos/monitoring/rules.yaml}
+  - {src: monitoring/dashboard.json, dst: /usr/share/paxos/monitoring/dashboard.json}
+  - {src: monitoring/scrape.yaml, dst: /usr/share/paxos/monitoring/scrape.yaml}
   - {dst: /usr/share/doc/paxos, type: dir}
   - {src: copyright, dst: /usr/share/doc/paxos/copyright}
   - {src: THIRD-PARTY-LICENCES, dst: /usr/share/doc/paxos/THIRD-PARTY-LICENCES}

@@ -1,5 +1,6 @@
 # Alert rules for Prometheus (rule_files); components/prometheus-operator has them
-# as a PrometheusRule. Each names what a user notices; "runbook" is the page and the
+# as a PrometheusRule. They fit single nodes and machines alike.
+# Each names what a user notices; "runbook" is the page and the
 # heading in this repository that say what to do.
 #
 # A network is one namespace, of one cluster if the series say which: several may
@@ -120,7 +121,7 @@ groups:
           severity: warning
         annotations:
           summary: '{{ $labels.node }} does not answer'
-          description: 'The pod {{ $labels.pod }} is there, and its /metrics has not answered for a minute.'
+          description: 'Prometheus has had no metrics from {{ or $labels.pod $labels.instance }} for a minute.'
           runbook: docs/operate/monitoring.md#paxosnodesilent
       - alert: PaxosLearnersGone
         expr: >-
@@ -269,7 +270,7 @@ groups:
           runbook: docs/operate/monitoring.md#paxosvolumenearlyfull
       - alert: PaxosMemoryNearlyFull
         expr: >-
-          process_resident_memory_bytes{namespace="paxos",role=~"proposer|acceptor|learner|client"}
+          process_resident_memory_bytes{namespace="paxos",role=~"proposer|acceptor|learner|client|machine"}
           / go_gc_gomemlimit_bytes > 0.8
         for: 10m
         labels:

@@ -123,7 +123,7 @@ spec:
             severity: warning
           annotations:
             summary: '{{ $labels.node }} does not answer'
-            description: 'The pod {{ $labels.pod }} is there, and its /metrics has not answered for a minute.'
+            description: 'Prometheus has had no metrics from {{ or $labels.pod $labels.instance }} for a minute.'
             runbook: docs/operate/monitoring.md#paxosnodesilent
         - alert: PaxosLearnersGone
           expr: >-
@@ -272,7 +272,7 @@ spec:
             runbook: docs/operate/monitoring.md#paxosvolumenearlyfull
         - alert: PaxosMemoryNearlyFull
           expr: >-
-            process_resident_memory_bytes{namespace="paxos",role=~"proposer|acceptor|learner|client"}
+            process_resident_memory_bytes{namespace="paxos",role=~"proposer|acceptor|learner|client|machine"}
             / go_gc_gomemlimit_bytes > 0.8
           for: 10m
           labels:

@@ -31,8 +31,7 @@ metadata:
 spec:
   {{- .Files.Get "files/rules.yaml"
     | replace `namespace="paxos"` (printf "namespace=%q" .Release.Namespace)
-    | replace `"learner.+"` `"data-m-.+"`
-    | replace "proposer|acceptor|learner|client" "machine" | nindent 2 }}
+    | replace `"learner.+"` `"data-m-.+"` | nindent 2 }}
 ---
 apiVersion: v1
 kind: ConfigMap
