@@ -130,6 +130,16 @@ part_manifests() {
   tests -C test/manifests ./...
 }
 
+part openapi 200 test/openapi internal/frontend/rest client/api go.mod
+part_openapi() {
+  builds ./cmd/paxosctl
+  lint_new test/openapi test/openapi $full
+  compile -C test/openapi ./...
+  building step go tool -C test/openapi -n oapi-codegen >/dev/null
+  building step go build -o /dev/null ./cmd/paxosctl
+  tests -C test/openapi ./...
+}
+
 part packaging 300 packaging k8s/components/monitoring scripts/release.sh Dockerfile go.mod
 part_packaging() {
   need shellcheck

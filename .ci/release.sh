@@ -91,6 +91,7 @@ part_page() {
 
 part etcd
 part manifests
+part openapi
 
 part sqlite
 part_sqlite() {

@@ -96,6 +96,7 @@ var tiers = [][]string{
 	{"test/etcd"},                           // its own module: nothing may import it, and it may use etcd
 	{"test/foreign/memory", "test/foreign"}, // its own module, for third-party tests
 	{"test/manifests"},                      // its own module, for manifests and alert rules
+	{"test/openapi"},                        // its own module, for a generator of clients
 	{"packaging"},                           // its own module, for the release tools
 }
 

@@ -25,7 +25,8 @@ type source struct {
 
 // nestedModules lists the modules inside this one to which the same rules apply. Any other module in the tree is not
 // checked.
-var nestedModules = []string{"test/bench", "examples/sqlite", "test/etcd", "test/foreign", "test/manifests"}
+var nestedModules = []string{"test/bench", "examples/sqlite", "test/etcd", "test/foreign", "test/manifests",
+	"test/openapi"}
 
 // sources returns every Go file of the module and of nestedModules. The files are parsed once, for all tests.
 func sources(t *testing.T) []source {

@@ -26,6 +26,8 @@ import (
 // operation is the OpenAPI description of one method of one path. roles are the roles of the nodes that serve it, and
 // problems the codes of the errors that it may return.
 type operation struct {
+	id       string
+	tags     []string
 	roles    []string
 	query    []string // parameters
 	headers  []string
@@ -53,6 +55,8 @@ func parseOpenAPI(t *testing.T) (all object, operations map[string]operation) {
 			}
 			fields := spec.(object)
 			o := operation{roles: toStrings(fields["x-roles"]), problems: toStrings(fields["x-problems"])}
+			o.id, _ = fields["operationId"].(string)
+			o.tags = toStrings(fields["tags"])
 			_, hasSecurity := fields["security"]
 			_, has401 := fields["responses"].(object)["401"]
 			if o.secured = hasSecurity && has401; hasSecurity != has401 {
