@@ -112,6 +112,15 @@ test('the first screen links to the course, in the reader\'s language', async ()
   assert.ok(heading && heading.y < 700, 'the table of contents does not lead to the heading');
 });
 
+test('the course names each scene by the title that the page shows', async () => {
+  const { scenes } = await api('/ui/api/scenes');
+  for (const language of ['en', 'pt']) {
+    const course = await (await fetch(`${at(6001)}/ui/static/vendor/course.${language}.txt`)).text();
+    for (const { title } of scenes) assert.ok(course.includes(`“${title[language]}”`), title[language]);
+    assert.doesNotMatch(course, /cen[ea]s?:?\s`/i);
+  }
+});
+
 test('a value is sent with the keyboard, and replayed, in Portuguese and without motion', async () => {
   const page = await cluster.open(`${at(6001)}/`, { locale: 'pt-BR', reducedMotion: 'reduce' });
   await page.getByLabel('Valor').focus();
