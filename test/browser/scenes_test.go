@@ -14,6 +14,8 @@ func TestPagePlaysEveryScene(t *testing.T) { runOnNodesAndMachines(t, "scenes.te
 
 func TestPageEditsKeysThroughOutages(t *testing.T) { runOnNodesAndMachines(t, "editing.test.js") }
 
+func TestPageLogsInAtAClosedCluster(t *testing.T) { runOnNodesAndMachines(t, "closed.test.js") }
+
 // runOnNodesAndMachines runs a test file against a cluster of separate nodes and against a cluster of machines. It runs
 // both at once, whatever -parallel says, because each spends much of its time waiting.
 func runOnNodesAndMachines(t *testing.T, file string) {

@@ -100,14 +100,17 @@ export const launch = () => chromium.launch({
  */
 const usualWindow = { viewport: { width: 1240, height: 860 }, locale: 'en-US', reducedMotion: 'reduce' };
 
-/** Starts a cluster and Chromium. */
-export async function start() {
+/**
+ * Starts a cluster and Chromium.
+ * @param {string[]} flags for paxosctl local up
+ */
+export async function start(...flags) {
   const dir = mkdtempSync(join(process.env.PAXOS_TEST_DIR ?? tmpdir(), 'paxos-page-'));
   const env = { ...process.env, PAXOS_DATA: dir };
   /** @param {string[]} args */
   const ctl = async (...args) => (await promisify(execFile)(program, args, { env })).stdout;
   await ctl('local', 'up', '-d', '--allow-unsafe-filesystem', '--port-offset', String(offset), '--timeout', '5m',
-    ...onMachines ? ['--machines', '3'] : []);
+    ...onMachines ? ['--machines', '3'] : [], ...flags);
   const browser = await launch();
   /**
    * What went wrong in any page: exceptions, violations of the policy, and dialogs that a script opened.
@@ -115,6 +118,7 @@ export async function start() {
    */
   const faults = [];
   return {
+    dir,
     ctl,
     faults,
     /** @param {string[]} args */
