@@ -14,6 +14,10 @@ func TestPagePlaysEveryScene(t *testing.T) { runOnNodesAndMachines(t, "scenes.te
 
 func TestPageEditsKeysThroughOutages(t *testing.T) { runOnNodesAndMachines(t, "editing.test.js") }
 
+func TestPageExplainsCollisionsHoldsAndRefusals(t *testing.T) {
+	runOnNodesAndMachines(t, "notices.test.js")
+}
+
 func TestPageLogsInAtAClosedCluster(t *testing.T) { runOnNodesAndMachines(t, "closed.test.js") }
 
 // runOnNodesAndMachines runs a test file against a cluster of separate nodes and against a cluster of machines. It runs

@@ -3,14 +3,14 @@ import { newKey, outcome, Problem } from '../lib/api.js';
 import { lineEndOf, textOf, utf8 } from '../lib/bytes.js';
 import { html, useEffect, useRef, useState } from '../lib/html.js';
 import { t } from '../lib/i18n.js';
-import { change, keyOf, valueOf } from '../lib/keys.js';
+import { change, keyOf } from '../lib/keys.js';
 import { useAction } from '../lib/load.js';
 import { login } from '../lib/login.js';
 import { unlessUnsaved, unsaved } from '../lib/route.js';
 import { useStore } from '../lib/store.js';
 import { submitted } from '../parts/basics.js';
+import { Collision } from '../parts/difference.js';
 import { Failure } from '../parts/failure.js';
-import { Inline } from '../parts/text.js';
 
 /**
  * Returns a handler for the input of a form's text area, which notes whether its text is unsaved.
@@ -85,24 +85,25 @@ export function NewKey({ prefix, opened }) {
  */
 export function Editor({ base, now, onDone }) {
   const [saving, cancelling, writes, onInput] = [useAction(), useAction(), useWrites(), useUnsaved()];
-  const [seen, setSeen] = useState(base.mod_revision);
+  const [seen, setSeen] = useState(/** @type {KeyValue | undefined} */ (base));
   const [refused, setRefused] = useState(false);
-  const current = now?.mod_revision ?? '0';
+  const revision = seen?.mod_revision ?? '0';
+  const hasChanged = (now?.mod_revision ?? '0') !== revision;
   const lineEnd = lineEndOf(base.value ?? '') ?? '\n';
   /** @param {Record<string, string>} fields */
   const save = ({ value }) => saving.run(async () =>
-    (await writes.put(keyOf(base), seen, utf8(value.replaceAll('\n', lineEnd))) ? onDone() : setRefused(true)));
+    (await writes.put(keyOf(base), revision, utf8(value.replaceAll('\n', lineEnd))) ? onDone() : setRefused(true)));
   const cancel = () => unlessUnsaved(() => cancelling.run(async () => onDone(await writes.cancel())));
   const accept = () => {
-    setSeen(current);
+    setSeen(now);
     setRefused(false);
   };
   return html`<form onSubmit=${submitted(save)}>
     <label>${t('key.value')}<textarea name="value" rows="8" onInput=${onInput}
       defaultValue=${base.value?.replaceAll(lineEnd, '\n')} /></label>
-    ${(refused || current !== seen) && !saving.busy && html`<div class="notice warn" role="alert">
+    ${(refused || hasChanged) && !saving.busy && html`<div class="notice warn" role="alert">
       <strong>${t(saving.error ? 'key.changed' : 'key.conflict')}</strong>
-      <p>${now ? html`${t('key.theirs')} <${Inline} bytes=${valueOf(now)} />` : t('key.missing')}</p>
+      <${Collision} seen=${seen} now=${now} />
       <button type="button" onClick=${accept}>${t('key.overwrite')}</button>
     </div>`}
     <${Failure} error=${saving.error} />

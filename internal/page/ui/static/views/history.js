@@ -1,17 +1,12 @@
 // The earlier versions of a key: each can be opened, compared with another, and restored.
-import { textOf } from '../lib/bytes.js';
-import { html, useMemo, useState } from '../lib/html.js';
+import { html, useEffect, useMemo, useRef, useState } from '../lib/html.js';
 import { count, t } from '../lib/i18n.js';
 import { authors, change, history, keyOf, valueOf } from '../lib/keys.js';
 import { useAction, useLoad } from '../lib/load.js';
 import { Confirm, Table } from '../parts/basics.js';
+import { Collision, context, Difference } from '../parts/difference.js';
 import { Failure, loaded } from '../parts/failure.js';
-import { Inline, spelled, Value } from '../parts/text.js';
-import { diffWordsWithSpace } from '../vendor/diff.js';
-
-/** How many equal characters are shown on each side of a difference. */
-const context = 30;
-const maxShownCharacters = 20000;
+import { Inline, Value } from '../parts/text.js';
 
 /**
  * Returns a value from shortly before its first difference to another one.
@@ -33,35 +28,45 @@ function Excerpt({ bytes, other }) {
   return html`${rest.length < bytes.length && '…'}<${Inline} bytes=${rest} limit=${3 * context} />`;
 }
 
-/** @param {{from: string, to: string}} props bytes */
-function Difference({ from, to }) {
-  const parts = useMemo(() => {
-    const [a, b] = [textOf(from), textOf(to)];
-    return a === undefined || b === undefined ? undefined : diffWordsWithSpace(a, b, { timeout: 500 });
-  }, [from, to]);
-  if (from === to) return html`<p class="soft">${t('history.equal')}</p>`;
-  const changed = parts?.reduce((sum, part) => sum + (part.added || part.removed ? part.value.length : 0), 0) ?? 0;
-  if (!parts || changed > maxShownCharacters) return html`<p class="soft">${t('history.incomparable')}</p>`;
-  return html`<pre class="value" tabindex="0" role="group" aria-label=${t('history.compare')}><bdi class="stored">${
-    parts.map(({ value, added, removed }) => {
-      if (added) return html`<ins>${spelled(value)}</ins>`;
-      if (removed) return html`<del>${spelled(value)}</del>`;
-      return spelled(value.length > 3 * context ? `${value.slice(0, context)} … ${value.slice(-context)}` : value);
-    })}</bdi></pre>`;
-}
-
-/** @param {{old: KeyValue, all: KeyValue[], writable: boolean}} props all begins with the present version */
-function Version({ old, all, writable }) {
+/**
+ * Asks whether to restore an old version, and restores it unless the key has changed since the user saw it. It must
+ * not be a child of History, which loads anew when the key changes.
+ * @param {{old: KeyValue, seen: KeyValue, now?: KeyValue, onDone: () => void}} props
+ */
+export function Restore({ old, seen, now, onDone }) {
   const action = useAction();
-  const [now] = all;
-  const [compared, setCompared] = useState(now.version);
-  const [asking, setAsking] = useState(false);
-  const [refused, setRefused] = useState(false);
+  const [state, setState] = useState(/** @type {'asking' | 'sent' | 'refused'} */ ('asking'));
+  const notice = useRef(/** @type {HTMLElement | null} */ (null));
+  useEffect(() => void notice.current?.scrollIntoView({ block: 'nearest' }), [state, action.error]);
   /** @param {boolean} yes */
   const answer = (yes) => {
-    setAsking(false);
-    if (yes) action.run(async () => setRefused(!await change(keyOf(now), now.mod_revision, valueOf(old))));
+    if (!yes) return onDone();
+    setState('sent');
+    return action.run(async () =>
+      (await change(keyOf(seen), seen.mod_revision, valueOf(old)) ? onDone() : setState('refused')));
   };
+  if (state === 'asking') {
+    return html`<${Confirm} title=${t('history.ask', { n: count(old.version) })} action=${t('history.restore')}
+      onAnswer=${answer}>${t('history.about')}<//>`;
+  }
+  return html`<div ref=${notice}>
+    ${action.busy && html`<p class="soft" role="status">${t('history.restoring')}</p>`}
+    <${Failure} error=${action.error} />
+    ${state === 'refused' && html`<div class="notice warn" role="alert">
+      <strong>${t('history.refused')}</strong>
+      <${Collision} seen=${seen} now=${now} />
+      <button onClick=${onDone}>${t('close')}</button>
+    </div>`}
+  </div>`;
+}
+
+/**
+ * @param {{old: KeyValue, all: KeyValue[], onRestore?: (old: KeyValue) => void}} props all begins with the present
+ * version
+ */
+function Version({ old, all, onRestore }) {
+  const [now] = all;
+  const [compared, setCompared] = useState(now.version);
   return html`<section class="version">
     <h4>${t('history.version', { n: count(old.version) })}</h4>
     <${Value} bytes=${valueOf(old)} />
@@ -71,17 +76,12 @@ function Version({ old, all, writable }) {
           ${t(kv === now ? 'history.present' : 'history.version', { n: count(kv.version) })}</option>`)}
       </select></label>
     <${Difference} from=${valueOf(old)} to=${valueOf(all.find((kv) => kv.version === compared) ?? now)} />
-    ${writable && html`<button disabled=${action.busy} onClick=${() => setAsking(true)}>
-      ${t('history.restore')}</button>`}
-    ${refused && html`<p class="notice warn" role="alert">${t('history.refused')}</p>`}
-    <${Failure} error=${action.error} />
-    ${asking && html`<${Confirm} title=${t('history.ask', { n: count(old.version) })} action=${t('history.restore')}
-      onAnswer=${answer}>${t('history.about')}<//>`}
+    ${onRestore && html`<button onClick=${() => onRestore(old)}>${t('history.restore')}</button>`}
   </section>`;
 }
 
-/** @param {{kv: KeyValue, writable: boolean}} props */
-export function History({ kv, writable }) {
+/** @param {{kv: KeyValue, onRestore?: (old: KeyValue) => void}} props onRestore is absent for a mere reader */
+export function History({ kv, onRestore }) {
   const [limit, setLimit] = useState(5);
   const [opened, setOpened] = useState(''); // a revision
   const state = useLoad(async (signal) => (
@@ -105,6 +105,6 @@ export function History({ kv, writable }) {
     ${compacted ? html`<p class="soft">${t('key.compacted')}</p>`
       : versions.at(-1)?.version !== '1' &&
         html`<button onClick=${() => setLimit(limit + 20)}>${t('key.older')}</button>`}
-    ${old && html`<${Version} key=${opened} old=${old} all=${all} writable=${writable} />`}`;
+    ${old && html`<${Version} key=${opened} old=${old} all=${all} onRestore=${onRestore} />`}`;
   })}`;
 }

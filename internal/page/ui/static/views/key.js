@@ -10,7 +10,7 @@ import { Confirm } from '../parts/basics.js';
 import { Failure, loaded } from '../parts/failure.js';
 import { Inline, maxEditedBytes, Value } from '../parts/text.js';
 import { Editor } from './editor.js';
-import { History } from './history.js';
+import { History, Restore } from './history.js';
 
 /** @param {{kv: KeyValue, session?: string, onEdit: () => void}} props */
 function Actions({ kv, session, onEdit }) {
@@ -53,20 +53,26 @@ export function KeyPanel({ name, closed }) {
   const writable = mayWrite(useStore(login), name);
   const [edited, setEdited] = useState(/** @type {KeyValue | null} */ (null));
   const [tooLate, setTooLate] = useState(false);
+  const [restoring, setRestoring] = useState(/** @type {{old: KeyValue, seen: KeyValue, id: number} | null} */ (null));
   const state = useLive((signal) => load(name, signal), [name]);
   /** @param {KeyValue | null} kv */
   const edit = (kv, late = false) => {
     setEdited(kv);
     setTooLate(late);
+    setRestoring(null);
   };
   return html`<section class="card">
     <header class="row"><h2><${Inline} bytes=${name} limit=${300} /></h2><a class="end" href=${closed}>${t('close')}
       </a></header>
     ${tooLate && html`<p class="notice warn" role="alert">${t('key.tooLate')}</p>`}
+    ${restoring && html`<${Restore} key=${restoring.id} old=${restoring.old} seen=${restoring.seen}
+      now=${state.data ? state.data.kv : restoring.seen} onDone=${() => setRestoring(null)} />`}
     ${edited ? html`<${Editor} base=${edited} now=${state.data ? state.data.kv : edited}
       onDone=${(/** @type {boolean} */ late) => edit(null, late)} />` : loaded(state, (found) => {
       const { kv, flags, session, user } = found;
       if (!kv) return html`<p class="empty">${t(isAnnotation(name) ? 'key.internal' : 'key.missing')}</p>`;
+      /** @param {KeyValue} old */
+      const restore = (old) => setRestoring({ old, seen: kv, id: performance.now() });
       return html`<p class="soft">${t('key.facts', { version: count(kv.version), revision: kv.mod_revision })}
           ${user && ` ${t('key.by', { user })}`}
           ${kv.lease && html` <a href="#/leases">${t('key.lease', { id: kv.lease })}</a>`}</p>
@@ -74,7 +80,7 @@ export function KeyPanel({ name, closed }) {
           ${flags && t('key.flags', { flags })} ${session && t('key.session', { session })}</p>`}
         <${Value} bytes=${valueOf(kv)} />
         ${writable && html`<${Actions} kv=${kv} session=${session} onEdit=${() => edit(kv)} />`}
-        ${kv.version !== '1' && html`<${History} kv=${kv} writable=${writable} />`}`;
+        ${kv.version !== '1' && html`<${History} kv=${kv} onRestore=${writable ? restore : undefined} />`}`;
     })}
   </section>`;
 }

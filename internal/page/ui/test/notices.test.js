@@ -1,0 +1,59 @@
+// What the page says when something is in the user's way, on ten nodes or three machines.
+import assert from 'node:assert/strict';
+import { after, afterEach, test } from 'node:test';
+import { api, at, endFaults, eventually, inspect, node, onMachines, photograph, put, start } from './cluster.js';
+
+/** @typedef {import('./cluster.js').Page} Page */
+
+const cluster = await start();
+after(cluster.stop);
+afterEach(cluster.closeWindows);
+afterEach(() => assert.deepEqual(cluster.faults.splice(0), []));
+
+const phone = { viewport: { width: 375, height: 740 } };
+
+/** @type {(page: Page, name: string) => Promise<void>} */
+const press = (page, name) => page.getByRole('button', { name, exact: true }).last().click();
+
+/** Returns a value whose versions differ only far from its beginning. */
+const long = (/** @type {string} */ colour) => `${'a long line\n'.repeat(40)}colour = ${colour}\nend\n`;
+
+/** @type {(page: Page, words: string[]) => Promise<void>} */
+const checkComparison = (page, words) => eventually(async () =>
+  assert.deepEqual(await page.getByRole('alert').locator('del, ins').allInnerTexts(), words));
+
+test('a colliding restore is shown with the other change, until it is closed', async () => {
+  for (const colour of ['red', 'green']) await put('restored', long(colour));
+  const page = await cluster.open('keys?key=restored');
+  await press(page, 'Version 1');
+  await press(page, 'Restore');
+  await page.getByRole('dialog').waitFor();
+  await put('restored', long('blue'));
+  await page.getByText('Version 3, changed').waitFor();
+  await page.getByRole('dialog').getByRole('button', { name: 'Restore' }).click();
+  await checkComparison(page, ['green', 'blue']);
+  assert.equal((await api('/kv/restored')).value, long('blue'));
+  await put('restored', long('pink'));
+  await page.getByRole('button', { name: 'Version 3' }).waitFor();
+  await checkComparison(page, ['green', 'pink']);
+  assert.deepEqual(await inspect(page, 'collision-restore'), []);
+  await api('/kv/restored', { method: 'DELETE' });
+  await page.getByRole('alert').getByText('does not exist now').waitFor();
+  await press(page, 'Close');
+  await page.getByText('nothing was restored').waitFor({ state: 'detached' });
+});
+
+test('a colliding edit compares the values, or shows the other one if it is binary', async () => {
+  await put('edited', long('red'));
+  const page = await cluster.open('keys?key=edited', phone);
+  await press(page, 'Edit');
+  await page.locator('textarea').fill('mine');
+  await put('edited', long('green'));
+  await checkComparison(page, ['red', 'green']);
+  assert.deepEqual(await inspect(page, 'collision-edit-phone'), []);
+  await press(page, 'Let me overwrite it');
+  await put('edited', long('blue'));
+  await checkComparison(page, ['green', 'blue']);
+  await api('/kv/edited', { method: 'PUT', body: new Uint8Array([0, 255, 60]) });
+  await page.getByRole('alert').getByText('00 ff 3c').waitFor();
+});
