@@ -74,8 +74,11 @@ func (s *Scene) Play(ctx context.Context, stage *Stage) error {
 	cancel()
 	renewing.Wait()
 	err := errors.Join(p.err, p.cleanUp())
-	last := Step{Kind: Done, Text: text("The end. The cluster is whole, and what the scene wrote is deleted.",
-		"Fim. O cluster está inteiro, e o que a cena escreveu foi apagado.")}
+	last := Step{Kind: Done, Text: text(
+		"The end. The cluster is whole, and the scene's keys are deleted. The logs still show its writes, because a "+
+			"deletion is only one more entry there.",
+		"Fim. O cluster está inteiro, e as chaves da cena foram apagadas. Os logs ainda mostram as escritas dela, "+
+			"porque apagar é só mais uma entrada neles.")}
 	if err != nil {
 		last = Step{Kind: Failed, Text: text("The scene stopped: %v", "A cena parou: %v", err),
 			Command: p.scaleCommand(p.stopped, 1)}

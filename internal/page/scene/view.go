@@ -38,6 +38,18 @@ func (c *clusterView) state(id paxos.NodeID) (state api.RoleState, answers bool)
 	return state, false
 }
 
+// allProposersHeld reports whether some proposer answers, and POST /hold keeps all that answer from leading.
+func (c *clusterView) allProposersHeld() (held bool) {
+	for _, n := range c.status.Nodes {
+		if state, answers := c.state(n.ID); answers && n.Role == paxos.ProposerRole {
+			if held = state.Held > 0; !held {
+				break
+			}
+		}
+	}
+	return held
+}
+
 func (c *clusterView) address(id paxos.NodeID) string {
 	for _, n := range c.status.Nodes {
 		if n.ID == id && n.Address != "" {
@@ -95,6 +107,9 @@ func (p *playback) awaitHealthy(limit time.Duration) {
 // view.
 func (p *playback) updateView() string {
 	c := clusterView{status: p.status, leader: p.status.Leader}
+	if c.allProposersHeld() { // this also makes the client services unavailable
+		return "the proposers are held; leave the scene \"you\", or send each of them DELETE /hold"
+	}
 	for _, n := range c.status.Nodes {
 		switch {
 		case n.Health == nil:

@@ -57,3 +57,46 @@ test('a colliding edit compares the values, or shows the other one if it is bina
   await api('/kv/edited', { method: 'PUT', body: new Uint8Array([0, 255, 60]) });
   await page.getByRole('alert').getByText('00 ff 3c').waitFor();
 });
+
+test('Start here offers to release held proposers, and its scene explains its words and its end', async () => {
+  for (const n of [1, 2, 3]) await api(`/ui/api/hand/${node('proposer', n)}/hold`, { method: 'POST' });
+  await assert.rejects(cluster.ctl('scene', 'problem'), /the proposers are held/);
+  const page = await cluster.open('cluster', { viewport: { width: 1366, height: 768 } });
+  await page.getByRole('link', { name: 'Start here' }).click();
+  await page.getByText('This scene needs a leader').waitFor();
+  assert.deepEqual(await inspect(page, 'held'), []);
+  await press(page, 'Release the proposers');
+  await cluster.whole();
+  await press(page, 'Play');
+  for (let n = 1; n < 9; n++) {
+    await page.locator('[data-step]', { hasText: `Step ${n} of` })
+      .getByRole('button', { name: /^(Next|Continue)$/ }).click();
+  }
+  await page.getByText('The logs still show its writes').waitFor();
+  await eventually(async () => assert.match(
+    await page.locator(`[data-cell^=${node('learner', 1)}] bdi`).allInnerTexts().then(String), /(red|blue).*⚙/));
+  assert.equal(await page.locator('[title*=lease-], main :text("lease-")').count(), 0);
+  assert.match(await page.locator('.legend').innerText(), /not received[^]*no-op: does nothing/);
+  await photograph(page, 'first-scene-end');
+});
+
+test('only the last tab that leaves the game releases the proposers', async () => {
+  const first = await cluster.open('scenes/you');
+  const second = await cluster.open('scenes/you', {}, first);
+  for (const page of [first, second]) {
+    await press(page, 'Play');
+    await page.getByRole('heading', { name: 'The proposers are held' }).waitFor();
+  }
+  let releases = 0;
+  first.on('request', (sent) => { releases += Number(sent.url().endsWith('/release')); });
+  await first.getByRole('link', { name: 'Leave the scene' }).click();
+  await first.getByRole('link', { name: 'The problem' }).click();
+  await first.getByText('holds the proposers in another tab').waitFor();
+  await press(second, 'Send Prepare');
+  await press(second, 'Send Accept');
+  await second.locator('[data-step=chosen]').waitFor();
+  assert.equal(releases, 0);
+  await Promise.all([second.waitForRequest(/release$/), second.getByRole('link', { name: 'Leave the scene' }).click()]);
+  await first.getByRole('button', { name: 'Play', exact: true }).waitFor();
+  await cluster.whole();
+});

@@ -1,5 +1,5 @@
 // The moves of the scene "you": messages by hand, in the short form of docs/guides/course.md.
-import { call } from './api.js';
+import { call, newKey } from './api.js';
 import { compareBallots, formatBallot, parseBallot } from './ballot.js';
 import { cluster, nodesOf } from './feed.js';
 
@@ -35,6 +35,21 @@ const post = (node, kind, options) => call(`ui/api/hand/${node}/${kind}`, { meth
 
 /** The server's hold lasts 90 s. A hidden tab's timers fire at least once a minute. */
 const renewMillis = 20000;
+const holdMillis = 90000;
+
+/**
+ * A proposer has one hold, which all games share. So each game notes in the browser's storage, under this prefix, when
+ * its hold ends, and only the last game releases the proposers.
+ */
+const gamePrefix = 'paxos-game-';
+
+/** Reports whether a game in some tab of this browser holds the proposers. */
+export const isGameOn = () => Object.entries(localStorage)
+  .some(([name, end]) => name.startsWith(gamePrefix) && Number(end) > Date.now());
+
+/** Releases the proposers that answer. */
+export const releaseProposers = () => Promise.all(nodesOf('proposer').map(({ node, away }) =>
+  post(node, 'release', { keepalive: true }).catch((error) => (away ? null : Promise.reject(error)))));
 
 /**
  * Holds all proposers until release is called or the page is closed. held is the first move.
@@ -44,7 +59,11 @@ export function holdProposers() {
   // The leader comes last, or another proposer would take over first.
   const proposers = nodesOf('proposer')
     .toSorted((a, b) => Number(a.phase === 'leading') - Number(b.phase === 'leading'));
+  const game = gamePrefix + newKey();
+  const noteHold = () => localStorage.setItem(game, String(Date.now() + holdMillis));
+  noteHold();
   const hold = async () => {
+    noteHold();
     /** @type {Reply[]} */
     const replies = [];
     for (const { node, away } of proposers) {
@@ -57,11 +76,13 @@ export function holdProposers() {
   const { faults = [] } = cluster.value.place ?? {};
   const held = faults.length && !faults.some((f) => f.scene)
     ? call('ui/api/faults', { method: 'DELETE' }).then(hold) : hold();
-  let last = held.catch(() => {}); // the caller shows the error
+  let last = held.catch(() => localStorage.removeItem(game)); // the caller shows the error
   // A hold that was refused is not renewed. If a renewal fails, a later move shows the effect.
   const timer = setInterval(() => { last = held.then(hold).catch(() => {}); }, renewMillis);
-  // If this fails, the hold ends by itself.
-  const releaseNow = () => proposers.forEach(({ node }) => post(node, 'release', { keepalive: true }).catch(() => {}));
+  const releaseNow = () => {
+    localStorage.removeItem(game);
+    if (!isGameOn()) releaseProposers().catch(() => {}); // the hold then ends by itself
+  };
   addEventListener('pagehide', releaseNow);
   return {
     held,

@@ -79,7 +79,8 @@ export function valueIn(slot, ballot, chosen) {
   if (!label) return undefined;
   const value = atob(label.value_base64 ?? '');
   if (!['put', 'send', 'append', 'increment'].includes(label.verb)) {
-    return { word: term('label', label.verb), tint: 'grey', verb: label.verb === 'hidden' ? undefined : label.verb };
+    const word = term('label', label.verb.startsWith('lease-') ? 'other' : label.verb);
+    return { word, tint: 'grey', verb: label.verb === 'hidden' ? undefined : label.verb };
   }
   const { word, tint } = nameOf(label.verb === 'increment' && !value.startsWith('-') ? `+${value}` : value);
   return { word: label.more ? `${word}, …` : word, tint };

@@ -206,9 +206,9 @@ export default {
   'cell.accepted': 'accepted',
   'cell.chosen': 'chosen',
   'cell.applied': 'applied',
-  'cell.internal': 'bookkeeping',
-  'cell.no-op': 'no-op',
-  'cell.gap': 'missed',
+  'cell.internal': 'internal bookkeeping',
+  'cell.no-op': 'no-op: does nothing',
+  'cell.gap': 'not received',
   'cell.truncated': 'truncated',
   'cell.unknown': 'unknown',
 

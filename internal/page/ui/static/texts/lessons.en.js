@@ -15,6 +15,10 @@ export default {
   'scene.following': 'Next scene: {title}',
   'scene.evidence': 'What the nodes recorded',
   'scene.needsRoot': 'Only root may play scenes. Log in from the Keys view.',
+  'scene.held': 'This scene needs a leader, but the proposers are held on purpose, as in some lessons of the course.',
+  'scene.heldByGame':
+    'This scene needs a leader, but “You are the proposer” holds the proposers in another tab. Leave that scene first.',
+  'scene.release': 'Release the proposers',
   'scene.deletes': 'Delete an acceptor’s disk?',
   'scene.deletesAbout':
     'This scene really deletes one acceptor’s directory. The other nodes keep all your data, and the scene '
@@ -27,7 +31,7 @@ export default {
   'sketch.shared': 'The middle acceptor is in both.',
   'you.warning':
     'While you play, the real proposers are held: other writes fail, and reads may wait. Your values stay in the log.',
-  'you.idle': 'You have not moved for five minutes, so the real proposers lead again.',
+  'you.idle': 'You have not moved for five minutes, so this game no longer holds the real proposers.',
   'you.adopts': 'The rival wanted another value, but a promise reported this one. So it has to adopt it.',
   'you.again': 'Play again',
   'you.goal': 'Get your value chosen. First collect {needed} promises with Prepare, then {needed} votes with Accept.',

@@ -17,6 +17,11 @@ export default {
   'scene.following': 'Próxima cena: {title}',
   'scene.evidence': 'O que os nós registraram',
   'scene.needsRoot': 'Só o root pode executar cenas. Entre em Chaves.',
+  'scene.held':
+    'Esta cena precisa de um líder, mas os proposers estão suspensos de propósito, como em algumas lições do curso.',
+  'scene.heldByGame':
+    'Esta cena precisa de um líder, mas “Você é o proposer” suspende os proposers em outra aba. Saia dela primeiro.',
+  'scene.release': 'Liberar os proposers',
   'scene.deletes': 'Apagar o disco de um acceptor?',
   'scene.deletesAbout':
     'Esta cena apaga de verdade o diretório de um acceptor. Os outros nós guardam todos os seus dados, e a cena '
@@ -29,7 +34,7 @@ export default {
   'sketch.shared': 'O acceptor do meio está nos dois.',
   'you.warning': 'No jogo, os proposers de verdade ficam suspensos: escritas falham, e leituras podem esperar. '
     + 'Seus valores ficam no log.',
-  'you.idle': 'Você não joga há cinco minutos, então os proposers de verdade voltam a liderar.',
+  'you.idle': 'Você não joga há cinco minutos, então este jogo não suspende mais os proposers de verdade.',
   'you.adopts': 'O rival queria outro valor, mas uma promessa informou este. Então ele tem de adotá-lo.',
   'you.again': 'Jogar de novo',
   'you.goal':

@@ -206,9 +206,9 @@ export default {
   'cell.accepted': 'aceito',
   'cell.chosen': 'escolhido',
   'cell.applied': 'aplicado',
-  'cell.internal': 'controle',
-  'cell.no-op': 'no-op',
-  'cell.gap': 'perdido',
+  'cell.internal': 'controle interno',
+  'cell.no-op': 'no-op: não faz nada',
+  'cell.gap': 'não recebido',
   'cell.truncated': 'truncado',
   'cell.unknown': 'desconhecido',
 

@@ -1,12 +1,14 @@
 // The Scenes view: the list, and the player, which shows the steps that the client service streams.
 import { call, stream } from '../lib/api.js';
+import { cluster, isHeld } from '../lib/feed.js';
 import { replaySlot } from '../lib/frame.js';
+import { isGameOn, releaseProposers } from '../lib/hand.js';
 import { html, useEffect, useMemo, useRef, useState } from '../lib/html.js';
 import { language, t } from '../lib/i18n.js';
 import { remember } from '../lib/labels.js';
 import { useAction, useLoad } from '../lib/load.js';
 import { login } from '../lib/login.js';
-import { useStore } from '../lib/store.js';
+import { clock, useStore } from '../lib/store.js';
 import { story } from '../lib/story.js';
 import { Command, Confirm, Status } from '../parts/basics.js';
 import { Failure, loaded } from '../parts/failure.js';
@@ -111,8 +113,20 @@ function Player({ scene, following, heading }) {
       html`<section class="card"><h2>${t('scene.evidence')}</h2><${Diagram} beats=${replay.beats} /></section>`}`;
 }
 
+/** Says why a scene cannot begin while the proposers are held. A game would hold them again, so it must be left. */
+function Held() {
+  const action = useAction();
+  useStore(clock); // another tab may end its game
+  if (isGameOn()) return html`<p class="notice warn" role="status">${t('scene.heldByGame')}</p>`;
+  return html`<p class="notice warn" role="status">${t('scene.held')}</p>
+    <${Failure} error=${action.error} />
+    <div class="actions"><button class="primary" disabled=${action.busy} onClick=${() => action.run(releaseProposers)}>
+      ${t('scene.release')}</button></div>`;
+}
+
 /** @param {{scene: Scene, following?: Scene}} props */
 function Stage({ scene, following }) {
+  useStore(cluster);
   const { root } = useStore(login);
   const [state, setState] = useState(/** @type {'ready' | 'asking' | 'playing'} */ ('ready'));
   const lacks = scene.obstacle ? say(scene.obstacle) : !root && t('scene.needsRoot');
@@ -128,7 +142,8 @@ function Stage({ scene, following }) {
         ${heading}
         <p class="sentence">${say(scene.about)}</p>
         ${scene.interactive && html`<p class="soft">${t('you.warning')}</p>`}
-        ${lacks ? html`<p class="notice warn">${lacks}</p>` : html`<div class="actions">
+        ${lacks ? html`<p class="notice warn">${lacks}</p>`
+          : isHeld() && !scene.interactive ? html`<${Held} />` : html`<div class="actions">
           <button class="primary" onClick=${() => setState(scene.deletes ? 'asking' : 'playing')}>
             ${t('scene.play')}</button>
           ${!scene.interactive &&
