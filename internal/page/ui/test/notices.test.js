@@ -100,3 +100,13 @@ test('only the last tab that leaves the game releases the proposers', async () =
   await first.getByRole('button', { name: 'Play', exact: true }).waitFor();
   await cluster.whole();
 });
+
+test('a node\'s panel opens in view on a phone', async () => {
+  const page = await cluster.open('cluster', phone);
+  await page.locator(`[data-node=${node('proposer', 1)}]`).click();
+  await page.locator('.fields').waitFor();
+  await eventually(async () => {
+    const box = await page.getByRole('heading', { name: node('proposer', 1), exact: true }).boundingBox();
+    assert.ok(box && box.y >= 0 && box.y < phone.viewport.height / 2, JSON.stringify(box));
+  });
+});

@@ -2,12 +2,13 @@
 import { call, sleep } from '../lib/api.js';
 import { formatBallot } from '../lib/ballot.js';
 import { cluster, machineOf } from '../lib/feed.js';
-import { html, useEffect } from '../lib/html.js';
+import { html, useEffect, useRef } from '../lib/html.js';
 import { t, term } from '../lib/i18n.js';
 import { useAction, useLoad } from '../lib/load.js';
 import { login } from '../lib/login.js';
 import { useStore } from '../lib/store.js';
 import { Command, Table } from '../parts/basics.js';
+import { narrow } from '../parts/diagram.js';
 import { Failure, loaded } from '../parts/failure.js';
 
 /** @param {{n: NodeState}} props */
@@ -68,8 +69,11 @@ export function NodePanel({ id }) {
     addEventListener('keydown', closeOnEscape);
     return () => removeEventListener('keydown', closeOnEscape);
   }, []);
-  return html`<section class="card">
-    <header class="row">
+  // The panel is below the picture. The page can scroll far enough only once the node's state has arrived.
+  const header = useRef(/** @type {HTMLElement | null} */ (null));
+  useEffect(() => void header.current?.scrollIntoView({ block: narrow.matches ? 'start' : 'nearest' }), [!log.data]);
+  return html`<section class="card node-panel">
+    <header class="row" ref=${header}>
       <h2>${id}</h2>
       <p class="soft">${n && t(`role.${n.role}`)}</p>
       <a class="end" href="#/cluster">${t('close')}</a>
