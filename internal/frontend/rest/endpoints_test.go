@@ -219,7 +219,7 @@ func TestSendFailsWithCauseWithoutAcceptors(t *testing.T) {
 			return false
 		default:
 			wantProblem(t, "after the leader noticed", r, b, http.StatusServiceUnavailable,
-				"no quorum: 0 acceptors answer, 1 are needed", `"acceptors_needed":1`)
+				"no quorum: 0 acceptors answer, 1 is needed", `"acceptors_needed":1`)
 			return true
 		}
 	})

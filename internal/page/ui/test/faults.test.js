@@ -74,7 +74,7 @@ test('the page works below a path prefix, where it cannot break nodes', async ()
     await page.getByText('Chosen in slot').waitFor();
     await page.locator('[data-node=acceptor1]').click();
     await page.getByRole('button', { name: 'Kill' }).click();
-    await page.getByText('only from its own host').waitFor();
+    await page.getByRole('alert').getByText(/^Faults are possible only in a local cluster/).waitFor();
     await page.close();
   } finally {
     proxy.close().closeAllConnections();

@@ -110,3 +110,24 @@ test('a node\'s panel opens in view on a phone', async () => {
     assert.ok(box && box.y >= 0 && box.y < phone.viewport.height / 2, JSON.stringify(box));
   });
 });
+
+test('each fault has its own countdown, and a refusal is in the reader\'s language', async () => {
+  for (const [n, seconds] of [[2, 300], [3, 200]]) {
+    const body = JSON.stringify({ kind: 'kill', node: onMachines ? `m${n}` : `acceptor${n}`, seconds });
+    await api('/ui/api/faults', { port: 6001, method: 'POST', body });
+  }
+  const page = await cluster.open('cluster', phone);
+  await page.locator('.banner p').nth(1).waitFor();
+  const left = (await page.locator('.banner p').allInnerTexts()).map((line) => Number(/in (\d+) s/.exec(line)?.[1]));
+  assert.ok(left[0] > left[1], String(left));
+  await page.goto(`${at(6001)}/ui/#/keys?key=edited`);
+  const refusal = page.getByRole('alert').filter({ hasText: 'Acceptors that answer: 1. A quorum is 2.' }).first();
+  assert.doesNotMatch(await refusal.innerText(), /consistency=/);
+  assert.match(String(await refusal.textContent()), /1 acceptor answers, 2 are needed/);
+  assert.deepEqual(await inspect(page, 'refusal-phone'), []);
+  await press(page, 'Português');
+  await page.getByText('Acceptors que respondem: 1. O quórum é 2.').first().waitFor();
+  await press(page, 'English');
+  await endFaults(page);
+  await cluster.whole();
+});

@@ -121,6 +121,18 @@ test('the course names each scene by the title that the page shows', async () =>
   }
 });
 
+test('the commands of two clients have a verb in the plural', async () => {
+  const page = await cluster.open('cluster', { locale: 'pt-BR' });
+  await page.locator('[data-node=client2]').waitFor();
+  const sentences = await page.evaluate(async (address) => {
+    const { sentence, story } = await import(address);
+    const events = ['client1', 'client2'].map((peer, number) =>
+      ({ node: 'proposer1', kind: 'propose', peer, number, time: new Date(0).toISOString() }));
+    return story(events).map(sentence);
+  }, `${at(6001)}/ui/static/lib/story.js`);
+  assert.deepEqual(sentences, ['client1 e client2 enviaram comandos a proposer1.']);
+});
+
 test('a value is sent with the keyboard, and replayed, in Portuguese and without motion', async () => {
   const page = await cluster.open(`${at(6001)}/`, { locale: 'pt-BR', reducedMotion: 'reduce' });
   await page.getByLabel('Valor').focus();

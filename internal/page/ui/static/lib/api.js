@@ -21,13 +21,17 @@ const deadlineMillis = 10000;
 export class Problem extends Error {
   /**
    * @param {number} status
-   * @param {{type?: string, detail?: string, hint?: string}} body
+   * @param {{type?: string, detail?: string, hint?: string, acceptors_answering?: number,
+   *   acceptors_needed?: number}} body
    */
   constructor(status, body) {
     super(body.detail ?? `HTTP ${status}`);
     this.status = status;
     this.kind = body.type?.replace('urn:paxos:', '') ?? '';
     this.hint = body.hint ?? '';
+    /** Both are set if too few acceptors answer. */
+    this.answering = body.acceptors_answering;
+    this.needed = body.acceptors_needed;
     /** The idempotency key of a write whose outcome is unknown, or "". */
     this.unknownWrite = '';
   }

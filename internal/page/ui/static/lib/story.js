@@ -138,7 +138,8 @@ export function story(events) {
 export function sentence({ kind, events, messages }) {
   /** @param {(string | undefined)[]} words */
   const distinct = (words) => listNodes([...new Set(words.filter((word) => word !== undefined))].sort());
-  return term('beat', kind, {
+  const hasManySenders = kind === 'propose' && new Set(messages.map((m) => m.from)).size > 1;
+  return term('beat', hasManySenders ? 'propose.many' : kind, {
     nodes: distinct(events.map((e) => e.node)),
     from: distinct(messages.map((m) => m.from)) || distinct(events.map(peerOf)),
     to: distinct(messages.map((m) => m.to)) || distinct(events.map(peerOf)),

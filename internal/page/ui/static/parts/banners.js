@@ -47,13 +47,16 @@ export function FaultBanner() {
   const heal = useAction();
   const now = useStore(clock);
   if (status !== 'live' || !place?.faults.length) return null;
-  const seconds = Math.ceil((Math.max(...place.faults.map((f) => Date.parse(f.until))) - now) / 1000);
   const inScene = place.faults.some((f) => f.scene);
-  const newest = new Map(place.faults.map((f) => [String(f.nodes), f])); // a node that is paused, then killed, is dead
-  const text = [...newest.values()].map((f) => `${term('fault', f.kind, { nodes: listNodes(units(f.nodes)) })} `);
+  // A node that is paused, then killed, is dead. A user's cut may outlast both.
+  const newest = new Map(place.faults.map((f) => [String([f.kind === 'cut' && !f.scene, f.nodes]), f]));
+  /** @param {Fault} f */
+  const secondsLeft = (f) => Math.max(0, Math.ceil((Date.parse(f.until) - now) / 1000));
   return html`<div class="banner warn">
-    <p><span role="status">${text}</span>
-      <span class="soft">${inScene ? t('fault.scene') : t('fault.ends', { seconds: Math.max(0, seconds) })}</span></p>
+    ${[...newest.values()].map((f) => html`<p key=${f.id}>
+      <span role="status">${term('fault', f.kind, { nodes: listNodes(units(f.nodes)) })}</span>
+      ${!f.scene && html` <span class="soft">${t('fault.ends', { seconds: secondsLeft(f) })}</span>`}</p>`)}
+    ${inScene && html`<p class="soft">${t('fault.scene')}</p>`}
     ${root && !inScene && html`<button disabled=${heal.busy}
       onClick=${() => heal.run(() => call('ui/api/faults', { method: 'DELETE' }))}>${t('fault.heal')}</button>`}
     <${Failure} error=${heal.error} />

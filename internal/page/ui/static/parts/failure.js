@@ -35,6 +35,19 @@ function Unknown({ idempotencyKey }) {
   </div>`;
 }
 
+/**
+ * Says in the user's language why a request was refused. The API's own words are folded away, unless the page has no
+ * text for them.
+ * @param {{problem: Problem}} props
+ */
+function Reason({ problem: { kind, message, hint, answering, needed } }) {
+  const original = html`<p lang="en"><bdi>${message}</bdi>. ${hint}</p>`;
+  const text = term('refusal', kind);
+  if (text === kind) return original;
+  return html`<p>${text} ${needed && t('refusal.count', { answering: answering ?? 0, needed })}</p>
+    <details><summary>${t('refusal.original')}</summary>${original}</details>`;
+}
+
 /** @param {{error: unknown, children?: Children}} props */
 export function Failure({ error, children }) {
   if (!error) return null;
@@ -44,8 +57,7 @@ export function Failure({ error, children }) {
   }
   return html`<div class="notice bad" role="alert">
     <strong>${t(problem.kind === 'permission-denied' ? 'failure.denied' : 'failure.title')}</strong>
-    ${problem.kind ? html`<p lang="en"><bdi>${problem.message}</bdi>. ${problem.hint}</p>`
-      : html`<p>${t('failure.silent')}</p>`}
+    ${problem.kind ? html`<${Reason} problem=${problem} />` : html`<p>${t('failure.silent')}</p>`}
     <div class="actions">${children}${problem.status > 500 && html`<${Remedy} />`}</div>
   </div>`;
 }
