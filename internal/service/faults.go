@@ -13,6 +13,9 @@ import (
 // findInjectedFaults finds the file that lists the faults injected into a local cluster (kills, pauses and network
 // cuts), if this node belongs to such a cluster. A local cluster is one that paxosctl local runs on this host.
 func (n *storeNode) findInjectedFaults() {
+	if offer := n.process.OfferCut; offer != nil {
+		offer(n.Settings.ID, n.Hub.Cut)
+	}
 	if dir := os.Getenv(local.DirVariable); dir != "" && n.Settings.Local {
 		n.LocalFaults = &local.Faults{Dir: dir}
 		n.applyCuts() // before the first message

@@ -36,6 +36,9 @@ type Environment struct {
 	Log io.Writer
 	// Systemd sends a state to systemd (sd_notify(3)). It is nil if systemd does not listen.
 	Systemd func(state string) error
+	// OfferCut, if set, is called at each node's start with the function that sets the node's simulated network cuts.
+	// It serves clusters in simulated time, which cannot get the signals of paxosctl local cut.
+	OfferCut func(id paxos.NodeID, cut func(from []paxos.NodeID))
 }
 
 // OS returns the operating system's environment, with this log.

@@ -229,6 +229,20 @@ func (c *Cluster) Isolate(group ...*Host) {
 	}
 }
 
+// CutMessages makes the running nodes of a store drop their protocol messages to the nodes that from returns, as
+// paxosctl local cut and the web page do. Gossip and HTTP requests still pass. It replaces the previous cuts, which
+// Heal does not end.
+func (c *Cluster) CutMessages(from func(paxos.NodeID) []paxos.NodeID) {
+	c.Logf("cut messages")
+	for _, h := range c.Hosts {
+		if h.Running() {
+			for id, cut := range h.current.cuts.Range {
+				cut.(func([]paxos.NodeID))(from(id.(paxos.NodeID)))
+			}
+		}
+	}
+}
+
 // Heal repairs all links.
 func (c *Cluster) Heal() {
 	c.Logf("heal")

@@ -6,6 +6,7 @@ import (
 	"io"
 	"net/netip"
 	"strings"
+	"sync"
 	"sync/atomic"
 	"testing/synctest"
 	"time"
@@ -52,6 +53,7 @@ type processRun struct {
 	log     io.Writer
 	replica atomic.Pointer[replica.Replica]
 	status  atomic.Value // the last STATUS for systemd
+	cuts    sync.Map     // for each node's id, the function that sets its cuts
 	ended   chan struct{}
 	err     error // may be read once ended is closed
 }
@@ -120,6 +122,7 @@ func (h *Host) Start() {
 	disk := &volume{Disk: h.Disk, limits: &h.limits, alive: run.alive}
 	env := service.Environment{Log: run, Systemd: run.notify}
 	env.Network, env.Disk = network.New(run.process), disk
+	env.OfferCut = func(id paxos.NodeID, cut func([]paxos.NodeID)) { run.cuts.Store(id, cut) }
 	env.Limits = h.Limits
 	env.Limits.Memory = cmp.Or(h.Limits.Memory, c.options.Memory)
 	runProgram := h.program(env, run)
