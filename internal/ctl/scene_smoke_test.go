@@ -34,7 +34,7 @@ func TestALocalClusterIsCutAndHealed(t *testing.T) {
 	if got := sb.run("put", "color", "red", "--timeout", "1s"); got.code == ExitOK {
 		t.Errorf("a write was chosen by one acceptor of three: %v", got)
 	}
-	sb.checkOutput(sb.run("explain"), "local heal", "ends the cut between acceptor1 and")
+	sb.checkOutput(sb.run("explain"), "local heal", "ends the cut between acceptor1, acceptor2 and all other nodes")
 	sb.runLine(ExitOK, "local heal", "1 fault ended")
 	sb.runUntil(ExitOK, "put", "color", "green")
 

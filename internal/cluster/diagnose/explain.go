@@ -41,6 +41,9 @@ type Explanation struct {
 	service           Service
 	partlyUnreachable bool // a client service reaches a leader, but some running node does not answer the caller
 
+	cuts     cuts
+	cutSides []cutSide
+
 	lacksRoom         bool   // the quorum needs an acceptor whose disk is full
 	stateLimitProblem string // why a learner's state exceeds its size limit, or ""
 }
@@ -57,7 +60,7 @@ type quorum struct {
 	// Guessed is set if no proposer listed the acceptors. Configured and Needed are then lower bounds.
 	Guessed bool `json:"guessed"`
 	Needed  int  `json:"needed"`
-	// Voting counts the acceptors that claim to vote. The leader may see fewer.
+	// Voting counts the acceptors that claim to vote, and are not cut off. The leader may see fewer.
 	Voting int `json:"voting"`
 	// Tolerated is how many more acceptors may fail before writes, reads or elections stop. It is 0 if that is unknown.
 	Tolerated int `json:"tolerated"`
@@ -107,6 +110,8 @@ func Explain(st Status, platform Platform) Explanation {
 	e.service = st.Service(platform.Endpoints)
 	e.partlyUnreachable = e.service.Leader != "" && st.HasUnexplainedSilence(platform.State)
 	e.Strangers, e.Access = findStrangers(st), findAccess(st.Nodes)
+	e.cuts = findCuts(st.Nodes)
+	e.cutSides = e.cuts.sides(st.Nodes)
 	e.accessRemedy = newClusterAccessRemedy(st.Nodes)
 	byRole := map[paxos.RoleName]*[]Node{paxos.AcceptorRole: &e.Acceptors, paxos.ProposerRole: &e.Proposers,
 		paxos.LearnerRole: &e.Learners, paxos.ClientRole: &e.Clients}
@@ -138,6 +143,7 @@ func Explain(st Status, platform Platform) Explanation {
 	e.markClones()
 	e.countQuorum()
 	e.markDisks()
+	e.markCuts()
 	e.countFullAsFailed()
 	e.checkFormation()
 	if e.partlyUnreachable {
@@ -249,11 +255,7 @@ func (e *Explanation) countQuorum() {
 			e.Quorum.Needed = int(e.activeConfiguration().Write)
 		}
 	}
-	for _, x := range e.Acceptors {
-		if x.votes() && slices.Contains(e.Quorum.Configured, x.ID) {
-			e.Quorum.Voting++
-		}
-	}
+	e.Quorum.Voting = e.countVoting()
 	answering := e.Quorum.Voting
 	if l := e.leader(); l != nil {
 		answering = l.countAnswering()

@@ -1,7 +1,6 @@
 package diagnose
 
 import (
-	"cmp"
 	"fmt"
 	"maps"
 	"slices"
@@ -259,17 +258,6 @@ func (e *Explanation) quorumWithout() string {
 		return "; without it the others may be a quorum once those that are silent answer"
 	}
 	return "; without it the others are not a quorum"
-}
-
-// suggestHeal suggests ending a cut that was injected into a local cluster.
-func (e *Explanation) suggestHeal() {
-	for _, x := range slices.Concat(e.Acceptors, e.Proposers, e.Learners, e.Clients) {
-		if x.Health != nil && len(x.Health.CutFrom) > 0 {
-			e.addRemedy(cmp.Or(e.platform.Heal, "paxosctl local heal"),
-				fmt.Sprintf("ends the cut between %s and %s", x.ID, human.List(x.Health.CutFrom)))
-			return
-		}
-	}
 }
 
 // suggestRelease names the proposers that POST /hold keeps from leading.

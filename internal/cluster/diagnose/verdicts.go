@@ -35,6 +35,8 @@ func (e *Explanation) judgeWrites() verdict {
 		return negativeVerdict("%s", FullStateSentence)
 	case len(readyIDs(e.Learners)) == 0 && !e.partlyUnreachable:
 		return negativeVerdict("no learner is ready, so writes cannot be confirmed%s", reasonsNotReady(e.Learners))
+	case e.areLearnersCutOff(e.Quorum.Needed):
+		return negativeVerdict("%s, so writes cannot be confirmed", e.describeCutLearners())
 	case len(readyIDs(e.Clients)) == 0:
 		return negativeVerdict("no client service is ready%s", reasonsNotReady(e.Clients))
 	case e.service.Refused:
@@ -78,6 +80,8 @@ func (e *Explanation) judgeReads() verdict {
 		return negativeVerdict("%d acceptors vote, and a read needs %d%s", e.Quorum.Voting, e.readQuorum(), stale)
 	case e.Quorum.Voting < e.readQuorum():
 		return negativeVerdict("%s%s", e.describeShortfall(e.Quorum.Voting), stale)
+	case e.areLearnersCutOff(e.readQuorum()):
+		return negativeVerdict("%s%s", e.describeCutLearners(), stale)
 	case e.historyDispute() != "":
 		return negativeVerdict("%s", e.historyDispute())
 	case e.Quorum.Guessed:
@@ -85,12 +89,22 @@ func (e *Explanation) judgeReads() verdict {
 			e.Quorum.Voting,
 			human.Plural(e.Quorum.Voting, "acceptor votes", "acceptors vote"), stale)}
 	}
-	yes := "yes, linearizable, from " + strings.Join(readyIDs(e.Learners), ", ")
+	learners := e.learnersHearing(e.readQuorum())
+	yes := "yes, linearizable, from " + strings.Join(readyIDs(learners), ", ")
 	if l := e.leader(); l == nil || l.countAnswering() < e.Quorum.Needed {
 		// A read waits until the highest accepted slot is chosen, which may need a leader.
+		if e.service.Leader == "" && !slices.ContainsFunc(learners, e.canAvoidOpenSlots) {
+			return negativeVerdict("the last slot is still open, and only a leader can finish it%s", stale)
+		}
 		yes += ", unless the last slot is still open: only a leader can finish it"
 	}
 	return verdict{true, yes}
+}
+
+// canAvoidOpenSlots reports whether a learner hears a read quorum that has voted only in slots that it has applied.
+func (e *Explanation) canAvoidOpenSlots(learner Node) bool {
+	isAhead := func(x Node) bool { return x.roleState.Highest >= max(1, learner.roleState.Applied) }
+	return len(slices.DeleteFunc(e.votersOf(learner.ID), isAhead)) >= e.readQuorum()
 }
 
 func readyIDs(list []Node) (ids []string) {
