@@ -49,6 +49,33 @@ func Examine(nodes []Target, ask func(Target) NodeStatus) Status {
 	return st
 }
 
+// staleAfter is the age at which a node's answer may predate an election.
+const staleAfter = 250 * time.Millisecond
+
+// ExamineCurrent returns the status at the end of the wait for silent nodes. The other nodes may elect a leader during
+// that wait, so it calls examine again for them. examine must keep the order of its nodes.
+func ExamineCurrent(nodes []Target, examine func([]Target) Status) Status {
+	begun := time.Now()
+	st := examine(nodes)
+	var answering []Target
+	for i, n := range st.Nodes {
+		if n.Health != nil {
+			answering = append(answering, nodes[i])
+		}
+	}
+	if len(answering) == len(nodes) || time.Since(begun) < staleAfter {
+		return st
+	}
+	again := examine(answering)
+	st.Leader = again.Leader
+	for i, n := range st.Nodes {
+		if n.Health != nil {
+			st.Nodes[i], again.Nodes = again.Nodes[0], again.Nodes[1:]
+		}
+	}
+	return st
+}
+
 // StatusOf returns a node's status, given the result of a request for its health.
 func StatusOf(t Target, h api.Health, err error) NodeStatus {
 	switch {

@@ -51,8 +51,9 @@ const settleLimit = 2 * time.Second
 // examineSettled asks all nodes for their health. If all nodes answer and a proposer leads, but no client service
 // serves, an outage may just have ended. It then retries for settleLimit, rather than blame the network.
 func examineSettled(ctx context.Context, p *cli.Cluster, list []diagnose.Target) diagnose.Status {
+	examine := func(nodes []diagnose.Target) diagnose.Status { return cli.Examine(ctx, p, nodes) }
 	for end := time.Now().Add(settleLimit); ; {
-		st := cli.Examine(ctx, p, list)
+		st := diagnose.ExamineCurrent(list, examine)
 		if st.Leader == "" || len(st.Silent("")) > 0 || !st.Service(nil).Refused || time.Now().After(end) ||
 			!sleep.For(ctx, settleLimit/20) {
 			return st

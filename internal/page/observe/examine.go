@@ -41,13 +41,16 @@ func (g *collector) collectDiagnoses(ctx context.Context) {
 
 // status asks all nodes for their health.
 func (s *Source) status(ctx context.Context) diagnose.Status {
-	return diagnose.Examine(s.Targets(), func(t diagnose.Target) diagnose.NodeStatus {
+	ask := func(t diagnose.Target) diagnose.NodeStatus {
 		if state := s.processState(t.ID); state != "" {
 			return diagnose.NodeStatus{Target: t, Problem: state}
 		}
 		var h api.Health
 		err := s.getJSON(ctx, t, "/health", &h)
 		return diagnose.StatusOf(t, h, err)
+	}
+	return diagnose.ExamineCurrent(s.Targets(), func(nodes []diagnose.Target) diagnose.Status {
+		return diagnose.Examine(nodes, ask)
 	})
 }
 
