@@ -56,8 +56,14 @@ func TestExplainSaysWhichAcceptorsCanStop(t *testing.T) {
 		_, entry := fc.start(func(_ int, address string) string { return address })
 		got := 0
 		for _, name := range []string{"acceptor1", "acceptor2", "acceptor3", "acceptor1,acceptor2", "stranger", ""} {
-			if run(t.Context(), nil, "explain", "--endpoints", entry, "--can-stop", name).code == ExitOK {
+			r := run(t.Context(), nil, "explain", "--endpoints", entry, "--can-stop", name)
+			if r.code == ExitOK {
 				got++
+			}
+			answer := r.stdout + r.stderr
+			if r.code != ExitUsage &&
+				(strings.Count(answer, "\n") != 1 || strings.HasPrefix(answer, "yes: ") != (r.code == ExitOK)) {
+				t.Errorf("%s: --can-stop %s: %v, want one line that agrees with the exit code", fault, name, r)
 			}
 		}
 		if got != want {

@@ -45,10 +45,12 @@ func (c degradedCluster) wantCtl(code int, text string, args ...string) {
 // wantCountedAsFailed checks that explain, readiness and the leader's metric all count a host's acceptor as failed.
 func (c degradedCluster) wantCountedAsFailed(failed *testcluster.Host, cause string) {
 	c.t.Helper()
+	c.wantCtl(exit.OK, "0 more may fail", "explain")
+	c.wantCtl(exit.OK, cause, "explain")
 	for _, h := range c.With(paxos.AcceptorRole) {
-		code, text := exit.Unavailable, "0 more may fail"
+		code, text := exit.Unavailable, "no: the quorum needs "+h.Name
 		if h == failed {
-			code, text = exit.OK, cause
+			code, text = exit.OK, "yes: a quorum is left without "+h.Name
 		}
 		c.wantCtl(code, text, "explain", "--can-stop", h.Name)
 		if err := h.Ready(); (err != nil) != (h == failed) {
@@ -86,7 +88,8 @@ func (c degradedCluster) wantRejoined(h *testcluster.Host) {
 		}
 	}
 	other := c.otherWith(paxos.AcceptorRole, h)
-	c.wantCtl(exit.OK, "1 more may fail", "explain", "--can-stop", other.Name)
+	c.wantCtl(exit.OK, "1 more may fail", "explain")
+	c.wantCtl(exit.OK, "yes: a quorum is left", "explain", "--can-stop", other.Name)
 	other.Kill()
 	c.Await("a put", func() error { return c.otherWith(paxos.ClientRole, other).Put("k", "back").Err() })
 }

@@ -2,6 +2,7 @@ package inspect
 
 import (
 	"context"
+	"fmt"
 	"slices"
 	"strings"
 
@@ -26,7 +27,7 @@ is unreachable. Exit code 2: the API server denies access to the nodes.`,
 		Example: "  paxosctl explain\n  paxosctl explain -o json | jq -r .writes.sentence\n  paxosctl explain --context kind-paxos",
 	}
 	canStop := cmd.Flags().StringSlice("can-stop", nil,
-		"also exit with 5 unless a quorum is left without these machines or acceptors")
+		"say in one line whether these machines or acceptors can stop; exit with 5 if not")
 	env.ProposersFlag(cmd)
 	env.AcceptorsFlag(cmd)
 	env.RemoteFlags(cmd)
@@ -45,17 +46,21 @@ is unreachable. Exit code 2: the API server denies access to the nodes.`,
 		for i, r := range e.Remedies {
 			e.Remedies[i].Command = env.AddClusterFlags(r.Command)
 		}
+		asksCanStop := cmd.Flags().Changed("can-stop")
+		if asksCanStop && env.Format != "json" {
+			return answerCanStop(env, e, *canStop)
+		}
 		if e.NeedsUsage() {
 			e.Usage = usageOf(ctx, p, e.IsFull())
 		}
 		if err := env.Print(e, e.Rows); err != nil {
 			return err
 		}
+		if asksCanStop {
+			return checkCanStop(e, *canStop)
+		}
 		if !e.Writes.Possible {
 			return exit.Errorf(exit.Unavailable, e.FirstCommand(), "writes: %s", e.Writes.Sentence)
-		}
-		if cmd.Flags().Changed("can-stop") {
-			return checkCanStop(env, e, *canStop)
 		}
 		return nil
 	})
@@ -74,11 +79,24 @@ func usageOf(ctx context.Context, p *cli.Cluster, isFull bool) (u diagnose.Usage
 	return u
 }
 
-// checkCanStop returns an error if stopping the named acceptors or machines would leave no quorum, or would keep the
-// log from being truncated.
-func checkCanStop(env *cli.Env, e diagnose.Explanation, names []string) error {
+// answerCanStop prints one line if the named acceptors or machines can stop. Otherwise it returns the reason.
+func answerCanStop(env *cli.Env, e diagnose.Explanation, names []string) error {
+	if err := checkCanStop(e, names); err != nil {
+		return err
+	}
+	_, err := fmt.Fprintf(env.Out, "yes: a quorum is left without %s\n", strings.Join(names, " and "))
+	return err
+}
+
+// checkCanStop returns an error if writes fail, or if stopping the named acceptors or machines would leave no quorum or
+// keep the log from being truncated. A refusal has its advice in its message, because a hint would be a second line.
+func checkCanStop(e diagnose.Explanation, names []string) error {
 	if len(names) == 0 {
 		return exit.Usagef("--can-stop needs the name of a machine or an acceptor")
+	}
+	if !e.Writes.Possible {
+		return exit.Errorf(exit.Unavailable, "", "no: writes fail already: %s; paxosctl explain says what helps",
+			strings.TrimPrefix(e.Writes.Sentence, "NO: "))
 	}
 	voting := map[paxos.NodeID]bool{}
 	for _, name := range names {
@@ -94,15 +112,13 @@ func checkCanStop(env *cli.Env, e diagnose.Explanation, names []string) error {
 		}
 	}
 	if len(voting) > e.Quorum.Tolerated {
-		return exit.Errorf(exit.Unavailable, "stop one at a time, and only while the others vote",
-			"the quorum needs %s", strings.Join(names, " or "))
+		return exit.Errorf(exit.Unavailable, "",
+			"no: the quorum needs %s; stop one at a time, and only while the others vote", strings.Join(names, " or "))
 	}
 	if full := e.BlockingLearners(names); len(full) > len(e.BlockingLearners(nil)) {
-		return exit.Errorf(exit.Unavailable, "make room on the disk of "+human.List(full)+" first",
-			"the log cannot be truncated without the snapshots of %s", strings.Join(names, " or "))
-	}
-	if env.Format != "json" {
-		env.Note("a quorum is left without %s", strings.Join(names, " and "))
+		return exit.Errorf(exit.Unavailable, "",
+			"no: the log cannot be truncated without the snapshots of %s; make room on the disk of %s first",
+			strings.Join(names, " or "), human.List(full))
 	}
 	return nil
 }
