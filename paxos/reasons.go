@@ -1,5 +1,7 @@
 package paxos
 
+import "fmt"
+
 // Reason says why something was refused.
 type Reason uint8
 
@@ -81,3 +83,15 @@ func (p *Progress) UnmarshalText(text []byte) error {
 // IsIsolated follows a node's id in its errors and its health. Tools recognise the condition by this text.
 const IsIsolated = "reaches other nodes with small packets, but cannot open a stream to any: " +
 	"check the MTU of its network, then firewalls and certificates"
+
+// DescribeShortfall says how many acceptors answer, and how many are needed. It explains the reason NoQuorum.
+func DescribeShortfall(answering, needed int) string {
+	answer, are := "acceptors answer", "are"
+	if answering == 1 {
+		answer = "acceptor answers"
+	}
+	if needed == 1 {
+		are = "is"
+	}
+	return fmt.Sprintf("%d %s, %d %s needed", answering, answer, needed, are)
+}

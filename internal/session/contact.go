@@ -39,11 +39,11 @@ func (c Contact) OK() bool { return c.Problem == "" }
 func (c Contact) Why() string {
 	switch c.Problem {
 	case NoCluster:
-		return fmt.Sprintf("no cluster is known: %d acceptors answer as members, %d are needed", c.Answering, c.Needed)
+		return "no cluster is known: as its members, " + paxos.DescribeShortfall(c.Answering, c.Needed)
 	case NoProposer:
 		return "no proposer answers"
 	case NoQuorum:
-		return fmt.Sprintf("no quorum is in reach: %d acceptors answer, %d are needed", c.Answering, c.Needed)
+		return "no quorum is in reach: " + paxos.DescribeShortfall(c.Answering, c.Needed)
 	case NoLeader:
 		return "no leader is in reach, directly or through another proposer"
 	case NoLearner:

@@ -55,25 +55,13 @@ func verdictError(settled *paxos.Settled) *Error {
 	return NewError(Confirmed, "this command was settled earlier, and its result is no longer stored", "")
 }
 
-// describeNoQuorum says how many acceptors answer, and how many are needed.
-func describeNoQuorum(answering, needed int) string {
-	answer, are := "acceptors answer", "are"
-	if answering == 1 {
-		answer = "acceptor answers"
-	}
-	if needed == 1 {
-		are = "is"
-	}
-	return fmt.Sprintf("no quorum: %d %s, %d %s needed", answering, answer, needed, are)
-}
-
 // NotAppliedError returns the error for a command that was certainly not applied.
 func NotAppliedError(reason paxos.Reason, answering, needed int) *Error {
 	e := NewError(NotApplied, "", "it was not applied; send it again")
 	e.Reason = reason
 	switch reason {
 	case paxos.NoQuorum:
-		e.Detail = describeNoQuorum(answering, needed)
+		e.Detail = "no quorum: " + paxos.DescribeShortfall(answering, needed)
 		e.Hint = "it was not applied; start acceptors or repair the network, then send it again"
 		e.Answering, e.Needed = &answering, &needed
 	case paxos.NoCluster:

@@ -67,7 +67,7 @@ func (n *Node) ReadError(reply paxos.ReadIs, err error, behind string) error {
 		return NewError(NotAppliedYet, fmt.Sprintf("slot %d is not applied at %s yet", reply.Missing, n.Settings.ID),
 			"ask again, wait longer with ?timeout=, or take an older answer with ?consistency=stale")
 	}
-	e := NewError(NoQuorum, describeNoQuorum(reply.Answering, reply.Needed),
+	e := NewError(NoQuorum, "no quorum: "+paxos.DescribeShortfall(reply.Answering, reply.Needed),
 		"start acceptors, or take an older answer with ?consistency=stale")
 	e.Answering, e.Needed = &reply.Answering, &reply.Needed
 	return e
