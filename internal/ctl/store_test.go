@@ -216,8 +216,10 @@ func TestACommandRunsWhileALockIsHeld(t *testing.T) {
 	addr, requests := startLockService(t, func() bool { return false })
 	got := run(t.Context(), nil, "lock", "--endpoints", addr, "l o", "--", "sh", "-c",
 		`echo "$PAXOS_LOCK|$PAXOS_TOKEN|$PAXOS_FENCE|$PAXOS_LEASE"; exit 9`)
+	const renewal = ", POST /lease/00000000000000ab/keepalive" // it comes if the command takes a second
 	if got.code != 9 || got.stdout != "l o|7|l%20o:7|00000000000000ab\n" || got.stderr != "" ||
-		!strings.HasSuffix(requests(), "POST /lock/l o, DELETE /lease/00000000000000ab") {
+		!strings.HasSuffix(strings.ReplaceAll(requests(), renewal, ""),
+			"POST /lock/l o, DELETE /lease/00000000000000ab") {
 		t.Errorf("%v; requests: %s", got, requests())
 	}
 	got = run(t.Context(), nil, "elect", "--endpoints", addr, "e", "me", "--", "sh", "-c",
