@@ -83,6 +83,11 @@ func (r *Routes) Best() RouteReply { return r.best }
 // Replies returns the latest reply of each proposer. Do not keep or modify the slice.
 func (r *Routes) Replies() []RouteReply { return r.replies }
 
+// HasAnswered reports whether a proposer has answered a recent probe.
+func (r *Routes) HasAnswered(id NodeID) bool {
+	return slices.ContainsFunc(r.replies, func(e RouteReply) bool { return e.From == id && r.isRecent(e) })
+}
+
 // Tick advances time, and returns the proposers to ask now. While the leader answers, only the leader is asked.
 // Otherwise all are: those that gossip has found, and those that have answered before, because a broken link can make
 // gossip drop a live node.

@@ -141,3 +141,25 @@ func TestContactNamesTheProblemWhileIdle(t *testing.T) {
 		n.wantContact(c.want)
 	}
 }
+
+// Gossip lists a dead proposer for seconds. A copy that is sent there is never refused, so its outcome stays unknown.
+func TestWithoutALeaderCommandsGoOnlyToProposersThatAnswer(t *testing.T) {
+	n := newProbedFixture(t)
+	n.deliver("c1", paxos.Directory{Proposers: []paxos.NodeID{"p1", "p2", "p3"}})
+	n.answers["p2"] = paxos.Route{Answering: 1, Needed: 2}
+	n.run(2)
+	n.submit("u1", "x", 10*probeTicks)
+	for range 10 * probeTicks {
+		n.tick(1)
+		n.deliver("p2", n.answers["p2"])
+		for _, a := range n.takeProposes() {
+			if a.to != "p2" {
+				t.Fatalf("a command went to %s, which answers no probe", a.to)
+			}
+			n.refuse(a, paxos.NoQuorum, false, "")
+		}
+	}
+	if got := n.takeOnlyAnswer("u1"); got.Fate != paxos.FateNotApplied {
+		t.Errorf("answer = %+v, want that it was not applied", got)
+	}
+}

@@ -15,13 +15,17 @@ func (s *Session) nextHop() (to paxos.NodeID, forward bool) {
 	return s.target(), false
 }
 
-// target returns the presumed leader, or else a random proposer.
+// target returns the presumed leader, or else a random proposer, if possible one that answers probes.
 func (s *Session) target() paxos.NodeID {
 	s.takeHint(s.directory.Leader)
 	if s.leader != "" {
 		return s.leader
 	}
 	proposers := slices.DeleteFunc(slices.Clone(s.directory.Proposers), s.isAvoided)
+	// Gossip lists a dead proposer for seconds. It would never refuse its copy, whose outcome would then be unknown.
+	if slices.ContainsFunc(proposers, s.routes.HasAnswered) {
+		proposers = slices.DeleteFunc(proposers, func(id paxos.NodeID) bool { return !s.routes.HasAnswered(id) })
+	}
 	if n := len(proposers); n > 0 {
 		return proposers[s.rng.Below(n)]
 	}
