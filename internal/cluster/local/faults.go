@@ -46,17 +46,19 @@ type Fault struct {
 	Kind  FaultKind      `json:"kind"`
 	Nodes []paxos.NodeID `json:"nodes"`
 	From  []paxos.NodeID `json:"from,omitempty"` // the other side of a cut; by default all other nodes
+	// IsOneWay limits a cut to the messages that Nodes send.
+	IsOneWay bool `json:"one_way,omitempty"`
 	// Scene names the web page's demonstration (scene) that injected the fault, if any.
 	Scene string    `json:"scene,omitempty"`
 	Until time.Time `json:"until"`
 }
 
-// CutFrom returns the nodes from which the fault separates a node.
+// CutFrom returns the nodes to which the fault keeps a node from sending.
 func (f Fault) CutFrom(id paxos.NodeID) []paxos.NodeID {
 	switch {
 	case f.Kind == Cut && slices.Contains(f.Nodes, id):
 		return f.From
-	case f.Kind == Cut && slices.Contains(f.From, id):
+	case f.Kind == Cut && !f.IsOneWay && slices.Contains(f.From, id):
 		return f.Nodes
 	}
 	return nil

@@ -39,20 +39,28 @@ func inOtherProcesses(ids []paxos.NodeID, others ...paxos.NodeID) []paxos.NodeID
 
 // inject applies a fault to a local cluster. from is the other side of a cut.
 func (p *playback) inject(kind local.FaultKind, nodes []paxos.NodeID, from ...paxos.NodeID) {
+	p.injectFault(local.Fault{Kind: kind, Nodes: nodes, From: from})
+}
+
+func (p *playback) injectFault(fault local.Fault) {
 	if p.err != nil {
 		return
 	}
 	ctx, cancel := context.WithTimeout(p.ctx, stepTimeout)
 	defer cancel()
-	_, err := p.Faults.Inject(ctx,
-		local.Fault{Kind: kind, Nodes: nodes, From: from, Scene: p.name, Until: time.Now().Add(faultTTL)})
+	fault.Scene, fault.Until = p.name, time.Now().Add(faultTTL)
+	_, err := p.Faults.Inject(ctx, fault)
 	p.recordError(err)
 }
 
 // heal undoes the scene's faults of the given kinds.
 func (p *playback) heal(kinds ...local.FaultKind) {
+	p.healIf(func(f local.Fault) bool { return slices.Contains(kinds, f.Kind) })
+}
+
+func (p *playback) healIf(matches func(local.Fault) bool) {
 	if p.err == nil {
-		_, err := p.Faults.Heal(p.ctx, func(f local.Fault) bool { return p.owns(f) && slices.Contains(kinds, f.Kind) })
+		_, err := p.Faults.Heal(p.ctx, func(f local.Fault) bool { return p.owns(f) && matches(f) })
 		p.recordError(err)
 	}
 }

@@ -2,8 +2,10 @@ package scene
 
 import (
 	"slices"
+	"time"
 
 	"paxos/client"
+	"paxos/internal/base/sleep"
 	"paxos/internal/cluster/local"
 	"paxos/paxos"
 )
@@ -24,8 +26,11 @@ var duelScene = &Scene{
 	script:    duel,
 }
 
-// maxTries limits the attempts to get two refused Accepts in a row, and to get a clear election. Both depend on a race.
+// maxTries limits the attempts to get two refused Accepts in a row, and to get an election that the shorter wait wins.
 const maxTries = 60
+
+// surveyPause is longer than the time between two surveys of a proposer, with the default election timeout.
+const surveyPause = 300 * time.Millisecond
 
 // duel is the script of duelScene. Two rival proposers outbid each other, and then a random backoff decides.
 func duel(p *playback) {
@@ -84,10 +89,12 @@ var roundScripts = []roundScript{
 func (p *playback) playRounds(rivals []paxos.NodeID) (rounds []duelRound) {
 	for try := 0; len(rounds) < len(roundScripts) && p.err == nil; try++ {
 		p.check(try < maxTries, "the leader stepped down each time before the value reached it")
+		p.awaitWatermarks()
 		p.awaitHealthy(stepTimeout)
 		if len(rounds) > 0 && rounds[0].winner != p.ballot.String() {
 			rounds = nil
 		}
+		p.admitRetry(try - len(rounds))
 		b, ok := p.playRound(except(rivals, p.leader)[0], roundScripts[len(rounds)])
 		// Votes for another user's write would confuse the viewer, so such a round is played again. In a busy cluster
 		// every round has some, so later tries accept them.
@@ -100,8 +107,20 @@ func (p *playback) playRounds(rivals []paxos.NodeID) (rounds []duelRound) {
 	return rounds
 }
 
+// awaitWatermarks waits briefly until the acceptors know that all their votes are chosen. Otherwise the next leader
+// would propose the last value again.
+func (p *playback) awaitWatermarks() {
+	p.pollUntil(time.Second, func() bool {
+		p.refreshHealth()
+		return !slices.ContainsFunc(p.acceptors, func(id paxos.NodeID) bool {
+			state, _ := p.state(id)
+			return state.Chosen <= state.Highest
+		})
+	})
+}
+
 // playRound pauses the leader while the rival outbids it, and then lets it propose a value. It reports false if the
-// acceptors saw no Accept, usually because the answer to a heartbeat deposed the leader first.
+// acceptors saw no Accept.
 func (p *playback) playRound(rival paxos.NodeID, script roundScript) (b duelRound, ok bool) {
 	p.earlierVotes = nil // hide the slot that was chosen before the duel
 	old, voters := p.ballot.String(), inOtherProcesses(p.acceptors, p.leader)
@@ -119,6 +138,8 @@ func (p *playback) playRound(rival paxos.NodeID, script roundScript) (b duelRoun
 	defer proposal.close()
 
 	p.inject(local.Pause, listOf(p.leader))
+	// Else the answer to its first heartbeat could depose the leader before it has read the value.
+	p.injectFault(local.Fault{Kind: local.Cut, Nodes: voters, From: listOf(p.leader), IsOneWay: true})
 	elected, ok := p.outbid(rival, voters)
 	if !ok {
 		return b, false
@@ -158,19 +179,21 @@ func (p *playback) outbid(rival paxos.NodeID, voters []paxos.NodeID) (elected cl
 	return elected, ok
 }
 
-// awaitRefusals waits until the outbid leader steps down. It returns the events of its refused Accept, or nil.
-func (p *playback) awaitRefusals(elected client.Event, voters []paxos.NodeID) events {
-	late := func(kinds ...string) events {
-		return p.seen.ofBallot(p.ballot.String()).after(elected).ofKind(kinds...)
-	}
+// awaitRefusals waits until the voters have refused the outbid leader's Accept. It then lets the leader hear them, and
+// waits until it steps down. It returns these events, or nil.
+func (p *playback) awaitRefusals(elected client.Event, voters []paxos.NodeID) (refusals events) {
+	late := func(kind string) events { return p.seen.ofBallot(p.ballot.String()).after(elected).ofKind(kind) }
 	happens := func(done func() bool) bool {
 		return p.pollUntil(settleTimeout, func() bool { p.collectEvents(); return done() })
 	}
-	if !happens(func() bool { return len(late("stepped-down")) > 0 }) || len(late("accept").atNodes(p.leader)) == 0 ||
-		!happens(func() bool { return len(late("accept").atNodes(voters...).nodes()) == len(voters) }) {
+	isRefused := happens(func() bool {
+		return len(late("accept").atNodes(p.leader)) > 0 && len(late("accept").atNodes(voters...).nodes()) == len(voters)
+	})
+	p.healIf(func(f local.Fault) bool { return f.IsOneWay })
+	if !isRefused || !happens(func() bool { return len(late("stepped-down")) > 0 }) {
 		return nil
 	}
-	return late("accept", "nack", "stepped-down")
+	return slices.Concat(late("accept"), late("nack"), late("stepped-down"))
 }
 
 // electByRandomBackoff leaves the rivals without a leader, and shows how their random waits decide the election. It
@@ -178,24 +201,38 @@ func (p *playback) awaitRefusals(elected client.Event, voters []paxos.NodeID) ev
 func (p *playback) electByRandomBackoff(rivals []paxos.NodeID) {
 	var elected client.Event
 	var backoffs events
-	for try := 0; p.err == nil; try++ {
+	for try, isClear := 0, false; !isClear && p.err == nil; try++ {
 		p.check(try < maxTries, "the random waits were too close to tell apart each time")
-		p.hold(rivals...)
+		p.admitRetry(try)
+		p.holdWithoutLeader(rivals)
 		p.resetEvents()
 		p.earlierVotes = nil
 		p.release(rivals...)
 		elected = p.awaitEvent("a rival was elected", func() events { return p.seen.ofKind("elected") })
 		p.collectEvents() // the other nodes may have answered before the election
-		backoffs = p.seen.ofKind("backoff")
-		own := backoffs.atNodes(elected.Node).first().Count
-		if slices.ContainsFunc(backoffs, func(e client.Event) bool { return e.Count > own }) &&
-			len(p.seen.ofKind("campaign")) == 1 {
-			break
-		}
+		backoffs = p.backoffsBefore(elected)
+		isClear = len(backoffs) == len(rivals) && hasShortestBackoff(elected.Node, backoffs) &&
+			len(p.seen.ofKind("campaign")) == 1
 	}
 	p.narrate(text("We make both start over by their own rule: wait a random time (%s), and campaign only if there is "+
 		"still no leader. %s wins with ballot %s, and its rival keeps quiet.",
 		"Fazemos os dois recomeçarem pela sua própria regra: esperar um tempo aleatório (%s) e só se candidatar se "+
 			"ainda não houver líder. %s vence com o ballot %s, e o rival fica quieto.",
 		describeBackoffs(backoffs), elected.Node, elected.Ballot), backoffs, p.seen.phase1(elected.Ballot))
+}
+
+// holdWithoutLeader holds the rivals until both know that nobody leads. After a release, their waits therefore begin
+// together.
+func (p *playback) holdWithoutLeader(rivals []paxos.NodeID) {
+	p.awaitHealthy(stepTimeout)
+	p.hold(append(except(rivals, p.leader), p.leader)...) // the leader last, or it would hand over to its rival
+	p.check(p.pollUntil(stepTimeout, func() bool {
+		p.refreshHealth()
+		return !slices.ContainsFunc(rivals, func(id paxos.NodeID) bool {
+			state, _ := p.state(id)
+			return state.Leader != ""
+		})
+	}), "a held proposer still leads")
+	// The old leader does not count its own ballot, and learns of the acceptors' timeout only with its next survey.
+	sleep.For(p.ctx, surveyPause)
 }

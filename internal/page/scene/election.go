@@ -2,6 +2,7 @@ package scene
 
 import (
 	"fmt"
+	"slices"
 	"time"
 
 	"paxos/client"
@@ -51,11 +52,15 @@ func election(p *playback) {
 	voter, slot := p.acceptors[0], paxos.Slot(0) // with machines, this acceptor is in the scene's own process
 	for try := 0; slot == 0 && p.err == nil; try++ {
 		p.check(try < maxAttempts, "the leader stepped down each time before the write reached it")
+		p.admitRetry(try)
 		p.restoreCluster()
 		p.moveLeaderOffOwnMachine()
 		slot = p.killLeaderMidWrite(voter)
 	}
-	old, elected := p.ballot.String(), p.seen.ofKind("elected").first()
+	// If two proposers were elected in turn, the one that got the slot chosen counts.
+	old, winner := p.ballot.String(), p.seen.inSlots(slot).ofKind("chosen").first().Ballot
+	elected := p.awaitEvent("a proposer was elected",
+		func() events { return p.seen.ofKind("elected").ofBallot(winner) })
 	p.label(slot, old, "red")
 	p.narrate(text(
 		"%s sent Accept for “red” in slot %d. We have cut some links, so only %s received it. Then the leader "+
@@ -64,12 +69,17 @@ func election(p *playback) {
 			"sem aviso.",
 		p.leader, slot, voter), p.seen.inSlots(slot).ofBallot(old))
 
-	backoffs := p.seen.ofKind("backoff").atNodes(p.followers...)
+	backoffs := p.backoffsBefore(elected)
 	p.check(len(backoffs) > 0, "no proposer waited before its campaign")
+	remark := Text{}
+	if !hasShortestBackoff(elected.Node, backoffs) {
+		remark = text(" Its wait was not the shortest, but the waits do not begin at the same moment.",
+			" A espera dele não foi a mais curta, mas as esperas não começam no mesmo instante.")
+	}
 	p.narrate(text("The heartbeats stopped. A proposer that notices waits a random time (%s), so that they rarely "+
-		"campaign together. %s won, with the higher ballot %s.",
+		"campaign together. %s won, with the higher ballot %s."+remark.EN,
 		"Os heartbeats pararam. Um proposer que nota isso espera um tempo aleatório (%s), para que raramente se "+
-			"candidatem juntos. %s venceu, com o ballot maior %s.",
+			"candidatem juntos. %s venceu, com o ballot maior %s."+remark.PT,
 		describeBackoffs(backoffs), elected.Node, elected.Ballot),
 		backoffs, p.seen.phase1(elected.Ballot))
 
@@ -99,14 +109,29 @@ func (p *playback) killLeaderMidWrite(voter paxos.NodeID) paxos.Slot {
 		return 0
 	}
 	p.awaitApplied(result.Slot, inOtherProcesses(p.learners, p.leader))
-	p.awaitEvent("a proposer was elected", func() events { return p.seen.ofKind("elected") })
 	return result.Slot
+}
+
+// backoffsBefore returns the last backoff that each proposer drew before an election. A proposer draws another one if
+// its wait was interrupted.
+func (p *playback) backoffsBefore(elected client.Event) (last events) {
+	all := p.seen.ofKind("backoff").where(func(e client.Event) bool { return e.Time < elected.Time }).sorted()
+	for _, id := range all.nodes() {
+		last = append(last, all.atNodes(id).last(1)...)
+	}
+	return last
+}
+
+// hasShortestBackoff reports whether no other proposer drew a wait as short as this one did.
+func hasShortestBackoff(id paxos.NodeID, backoffs events) bool {
+	own := backoffs.atNodes(id).first()
+	return !slices.ContainsFunc(backoffs, func(e client.Event) bool { return e.Node != id && e.Count <= own.Count })
 }
 
 // describeBackoffs describes backoff events.
 func describeBackoffs(backoffs events) (list []string) {
-	for _, id := range backoffs.nodes() {
-		list = append(list, fmt.Sprintf("%s %d ms", id, backoffs.atNodes(id).first().Count))
+	for _, e := range backoffs {
+		list = append(list, fmt.Sprintf("%s %d ms", e.Node, e.Count))
 	}
 	return list
 }

@@ -26,6 +26,7 @@ var lostDiskScene = &Scene{
 
 // lostDisk is the script of lostDiskScene. It empties an acceptor's disk, and shows how the cluster admits it again.
 func lostDisk(p *playback) {
+	p.moveLeaderToOwnMachine() // the victim's machine restarts
 	victim, service := p.acceptors[len(p.acceptors)-1], p.services[0]
 	before, _ := p.state(victim)
 	p.quiz(text("%s will lose its disk, and start again under the same name. May it vote?",
@@ -34,7 +35,6 @@ func lostDisk(p *playback) {
 		text("No, it has forgotten its promises", "Não, ele esqueceu as suas promessas"))
 
 	p.awaitHealthy(stepTimeout)
-	p.moveLeaderToOwnMachine()
 	p.inject(local.LostDisk, listOf(victim))
 	p.resetEvents()
 	p.earlierVotes = nil // the victim has lost its votes

@@ -45,6 +45,7 @@ func partition(p *playback) {
 	slot := paxos.Slot(0)
 	for try := 0; slot == 0 && p.err == nil; try++ {
 		p.check(try < maxAttempts, "the leader stepped down each time before the write reached it")
+		p.admitRetry(try)
 		p.restoreCluster()
 		minority = p.minority()
 		slot = p.writeInMinority(minority)

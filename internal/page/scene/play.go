@@ -231,6 +231,15 @@ func (p *playback) momentBefore(evidence events) *Moment {
 	return m
 }
 
+// admitRetry makes the next step say that the scene had to try again, because the picture then jumps. try is 0 for the
+// first attempt.
+func (p *playback) admitRetry(try int) {
+	if try > 0 {
+		p.preface = text("This took more than one try, each with a new election. ",
+			"Isto levou mais de uma tentativa, cada uma com uma nova eleição. ")
+	}
+}
+
 // label names the value of a vote for the following steps.
 func (p *playback) label(slot paxos.Slot, ballot, value string) {
 	p.next.Labels = append(p.next.Labels, observe.Label{Slot: slot, Ballot: ballot, Verb: "put", Value: []byte(value)})

@@ -108,7 +108,7 @@ func (p *playback) awaitHealthy(limit time.Duration) {
 func (p *playback) updateView() string {
 	c := clusterView{status: p.status, leader: p.status.Leader}
 	if c.allProposersHeld() { // this also makes the client services unavailable
-		return "the proposers are held; leave the scene \"you\", or send each of them DELETE /hold"
+		return "the proposers are held; leave the scene “You are the proposer”, or send each of them DELETE /hold"
 	}
 	for _, n := range c.status.Nodes {
 		switch {

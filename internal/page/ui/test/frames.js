@@ -23,7 +23,7 @@ export const rank = (ballot = '') =>
  * @param {Page} page
  * @returns {Promise<Shown>}
  */
-const readFrame = (page) => page.evaluate(() => {
+export const readFrame = (page) => page.evaluate(() => {
   /** @type {(selector: string, within?: ParentNode) => string} */
   const text = (selector, within = document) => within.querySelector(selector)?.textContent?.trim() ?? '';
   return {
@@ -95,7 +95,7 @@ function checkLogs({ cells }, before, past) {
 }
 
 /**
- * Checks all frames of the replay that has just begun, and leaves it at its last one.
+ * Checks all frames of the replay that has just begun, leaves it at its last one, and returns them.
  * @param {Page} page
  * @param {Moment} before
  * @param {ProtocolEvent[]} events
@@ -114,8 +114,10 @@ export async function checkReplay(page, before, events, look) {
   await press(0);
   while (await press(1));
   const past = [...before.events];
+  const frames = [];
   do {
     const frame = await readFrame(page);
+    frames.push(frame);
     const beat = events.filter((e) => frame.events.includes(`${e.node}/${e.number}`));
     past.push(...beat);
     try {
@@ -132,4 +134,5 @@ export async function checkReplay(page, before, events, look) {
   const changes = events.filter((e) => ['applied', 'elected'].includes(e.kind)
     || ['promise', 'accepted'].includes(e.kind) && e.node.includes('acceptor'));
   assert.deepEqual(changes.filter((e) => !past.includes(e)), [], 'events that were never played');
+  return frames;
 }

@@ -99,6 +99,16 @@ const press = (page, move) => page.waitForFunction(({ number, value, to, button 
 }, move);
 
 /**
+ * Returns a function that draws one of its arguments.
+ * @param {number} seed
+ * @returns {<T>(...choices: T[]) => T}
+ */
+export const newPicker = (seed) => (...choices) => {
+  seed = (Math.imul(seed, 1664525) + 1013904223) >>> 0;
+  return choices[Math.floor(seed / 2 ** 32 * choices.length)];
+};
+
+/**
  * Plays random moves, and returns how often each rule was named. The rival begins, and the player then takes the
  * rival's number. A game goes on, to at most ten times its length, until two rules were named.
  * @param {Page} page
@@ -106,12 +116,7 @@ const press = (page, move) => page.waitForFunction(({ number, value, to, button 
  * @param {number} length
  */
 export async function playRandomly(page, seed, length) {
-  let state = seed;
-  /** @type {<T>(...choices: T[]) => T} */
-  const pick = (...choices) => {
-    state = (Math.imul(state, 1664525) + 1013904223) >>> 0;
-    return choices[Math.floor(state / 2 ** 32 * choices.length)];
-  };
+  const pick = newPicker(seed);
   const [rival, prepare, accept] = ['Let the rival', 'Send Prepare', 'Send Accept'];
   /** @type {Record<string, number>} */
   const named = {};

@@ -3,11 +3,13 @@ import assert from 'node:assert/strict';
 import { execFileSync } from 'node:child_process';
 import { after, afterEach, test } from 'node:test';
 import { api, eventually, inspect, node, onMachines, photograph, put, start } from './cluster.js';
-import { checkReplay } from './frames.js';
-import { playRandomly } from './moves.js';
+import { checkReplay, readFrame } from './frames.js';
+import { newPicker, playRandomly } from './moves.js';
+import { checkSentence } from './sentences.js';
 
 /** @typedef {import('./cluster.js').Page} Page */
 
+const seed = Number(process.env.PAXOS_SEED ?? (onMachines ? 2 : 1));
 const cluster = await start();
 after(cluster.stop);
 afterEach(() => assert.deepEqual(cluster.faults.splice(0), []));
@@ -119,8 +121,6 @@ const checks = {
       assert.deepEqual(await Promise.all(slots.map((s) => valueInLog(page, node('learner', n), s))), ['red', 'blue']);
     }
   },
-  'duel-6': (page) => checkOnPhone(page, 'duel-6'),
-  'duel-7': (page) => checkOnPhone(page, 'duel-7'),
   'partition-1': (page) => eventually(async () => {
     assert.match(await page.locator('[data-cell*=learner] bdi').last().innerText(), /[⚙∅]/);
   }),
@@ -160,37 +160,52 @@ test('the first screen shows no internal value, and leads to a scene that plays 
   await page.close();
 });
 
-for (const scene of ['problem', 'choose', 'counter', 'election', 'duel', 'quorum', 'partition', 'lost-disk']) {
-  test(`the scene ${scene} plays to its end, and every frame is true`, async () => {
-    await cluster.whole();
-    const page = await play(scene);
-    try {
-      for (let n = 1; ; n++) {
-        const card = page.locator('[data-step]', { hasText: `Step ${n} of` });
-        assert.notEqual(await card.getAttribute('data-step'), 'failed', await card.innerText());
-        const told = await page.evaluate(() => /** @type {any} */ (window).told);
-        /** @type {Step} */
-        const step = JSON.parse(told.match(/(?<=^data: ).*/gm)[n - 1]);
-        assert.equal(step.kind === 'done', n === step.of, `step ${n} of ${step.of} is of the kind ${step.kind}`);
-        if (step.before && step.events) {
-          await checkReplay(page, step.before, step.events, async ([first]) => (
-            ['backoff', 'promise', 'accept', 'nack'].includes(first?.kind) &&
-              photograph(page, `${scene}-${n}-${first.kind}`)));
-        }
-        if (`${scene}-${n}` in shown) await checkValues(page, ...shown[`${scene}-${n}`]);
-        await checks[`${scene}-${n}`]?.(page, step.text.en);
-        if (step.kind === 'ask') await card.locator('.options button').first().click();
-        await checkLooks(page, `${scene}-${n}`);
-        if (step.kind === 'done') break;
-        await card.getByRole('button', { name: /^(Next|Continue)$/ }).click();
-      }
-    } catch (error) {
-      await page.close();
-      throw error;
+/**
+ * Plays a scene to its end, and checks every frame and sentence.
+ * @param {Page} page
+ * @param {string} scene
+ * @param {boolean} withLooks also check the layout and the accessibility of each step
+ */
+async function checkSteps(page, scene, withLooks) {
+  let previous;
+  for (let n = 1; ; n++) {
+    const card = page.locator('[data-step]', { hasText: `Step ${n} of` });
+    assert.notEqual(await card.getAttribute('data-step'), 'failed', await card.innerText());
+    const told = await page.evaluate(() => /** @type {any} */ (window).told);
+    /** @type {Step} */
+    const step = JSON.parse(told.match(/(?<=^data: ).*/gm)[n - 1]);
+    assert.equal(step.kind === 'done', n === step.of, `step ${n} of ${step.of} is of the kind ${step.kind}`);
+    if (step.before && step.events) {
+      const frames = await checkReplay(page, step.before, step.events, async ([first]) => (
+        withLooks && ['backoff', 'promise', 'accept', 'nack'].includes(first?.kind) &&
+          photograph(page, `${scene}-${n}-${first.kind}`)));
+      checkSentence(step.text.en, frames, previous);
     }
-    await page.getByRole('link', { name: 'Leave the scene' }).click();
-    await cluster.whole();
-  });
+    if (`${scene}-${n}` in shown) await checkValues(page, ...shown[`${scene}-${n}`]);
+    await checks[`${scene}-${n}`]?.(page, step.text.en);
+    if (step.kind === 'ask') await card.locator('.options button').first().click();
+    if (withLooks && scene === 'duel' && [6, 7].includes(n)) await checkOnPhone(page, `duel-${n}`);
+    if (withLooks) await checkLooks(page, `${scene}-${n}`);
+    if (step.kind === 'done') return;
+    previous = await readFrame(page);
+    await card.getByRole('button', { name: /^(Next|Continue)$/ }).click();
+  }
+}
+
+// The first round plays the scenes in the order of the page. PAXOS_ROUNDS adds rounds in drawn orders.
+const pick = newPicker(seed);
+for (let round = 0; round <= Number(process.env.PAXOS_ROUNDS ?? 0); round++) {
+  const left = ['problem', 'choose', 'counter', 'election', 'duel', 'quorum', 'partition', 'lost-disk'];
+  while (left.length > 0) {
+    const [scene] = left.splice(round ? pick(...left.keys()) : 0, 1);
+    test(`round ${round}: the scene ${scene} plays to its end, and every frame is true`, async () => {
+      await cluster.whole();
+      const page = await play(scene);
+      await checkSteps(page, scene, round === 0).catch((error) => page.close().then(() => { throw error; }));
+      await page.getByRole('link', { name: 'Leave the scene' }).click();
+      await cluster.whole();
+    });
+  }
 }
 
 /**
@@ -295,7 +310,6 @@ test('in random games no ballot has two values, and each refusal follows from th
   const page = await play('you');
   t.after(() => page.close());
   await page.getByText('The proposers are held').waitFor();
-  const seed = Number(process.env.PAXOS_SEED ?? (onMachines ? 2 : 1));
   const refusals = await playRandomly(page, seed, Number(process.env.PAXOS_MOVES ?? 20));
   t.diagnostic(`seed ${seed}, refusals: ${JSON.stringify(refusals)}`);
   assert.ok(Object.keys(refusals).length > 1);
