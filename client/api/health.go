@@ -95,6 +95,8 @@ type Health struct {
 	PlainGossip bool `json:"plain_gossip,omitempty"`
 	// Users is set only by learners of the store: UsersEnabled, UsersDisabled or UsersPending.
 	Users string `json:"users,omitempty"`
+	// Revision is that of a learner's own copy of the store. Other nodes omit it.
+	Revision paxos.Number `json:"revision,omitempty"`
 	// Limits are omitted for a program's own state machine.
 	Limits *Limits `json:"limits,omitempty"`
 	// ClusterVersion is set only by learners.

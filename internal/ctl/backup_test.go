@@ -162,7 +162,7 @@ func TestStaleBackupUsesTheFurthestLearnerAndKeepsALaterBackup(t *testing.T) {
 		t.Fatalf("unexpected result: %v", got)
 	}
 	checkSlot(9)
-	const later = "b is a backup of slot 9, and the new backup only reaches slot 5\n" +
+	const later = "b has later writes than the new backup, which lacks its last 4 log entries\n" +
 		"name another file, or use --overwrite"
 	if got := runBackup(t, serveLearners(t, middle), "b", "--stale"); got.code != ExitConflict ||
 		!strings.Contains(got.stderr, later) {

@@ -153,7 +153,7 @@ func (n *storeNode) addHealth(h *api.Health) {
 	h.Limits = &api.Limits{KeyBytes: paxos.Number(n.Settings.MaxKeyBytes),
 		ValueBytes: paxos.Number(n.Settings.MaxValueBytes)}
 	if n.Reader != nil {
-		h.Users = n.Reader.UsersState()
+		h.Users, h.Revision = n.Reader.UsersState(), paxos.Number(n.Reader.Revision())
 	}
 	if n.stateMachine != nil && h.Disk != nil {
 		n.stateMachine.lost.Load().describe(h.Disk)

@@ -34,6 +34,7 @@ type Reader struct {
 	users            atomic.Pointer[kv.Users] // nil until the loop's first iteration
 	minUsersRevision atomic.Uint64            // see RequireRights
 	applied          atomic.Uint64            // the first slot that was not applied when the loop's last turn ended
+	revision         atomic.Uint64            // the revision at that time
 
 	linearizable *serve.Gatherer[*Lookup]
 	waiters      sync.Pool // of *lookupWaiter
@@ -47,9 +48,15 @@ func NewReader(n *Node, m *kv.Machine) *Reader {
 	r.linearizable.HoldsAll = true
 	r.waiters.New = newLookupWaiter
 	n.Loop.AfterTurns(r.observeUsers)
-	n.Loop.AfterTurns(func() { r.applied.Store(uint64(m.Applied())) })
+	n.Loop.AfterTurns(func() {
+		r.applied.Store(uint64(m.Applied()))
+		r.revision.Store(uint64(m.Revision()))
+	})
 	return r
 }
+
+// Revision returns the revision of the learner's own state, which may lag. Any goroutine may call it.
+func (r *Reader) Revision() kv.Revision { return kv.Revision(r.revision.Load()) }
 
 // State returns a state that is as fresh as read demands. The state is frozen, so a long read does not delay the loop.
 // If the caller is a tenant, State tells the request's ticket, which then paces its large reads.

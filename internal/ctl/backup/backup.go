@@ -122,8 +122,8 @@ func (b *backupCmd) toOutput(cmd *cobra.Command) error {
 		if err != nil {
 			return err
 		}
-		b.Note("%d keys at revision %d, slot %d; %s in %v; digest %s",
-			s.Keys, s.Revision, s.Slot, human.Bytes(s.Bytes), s.took(), s.Digest)
+		b.Note("%d keys at revision %d; %s in %v; digest %s",
+			s.Keys, s.Revision, human.Bytes(s.Bytes), s.took(), s.Digest)
 		return nil
 	})
 }
@@ -146,12 +146,12 @@ func (b *backupCmd) toFile(cmd *cobra.Command, path string) error {
 		s.File = path
 		return b.Print(s, func(row func(...any)) {
 			if s.Commands != nil {
-				row("FILE", "COMMANDS", "SLOT", "SIZE", "TIME", "DIGEST")
-				row(human.Cell(s.File), *s.Commands, s.Slot, human.Bytes(s.Bytes), s.took(), s.Digest)
+				row("FILE", "COMMANDS", "SIZE", "TIME", "DIGEST")
+				row(human.Cell(s.File), *s.Commands, human.Bytes(s.Bytes), s.took(), s.Digest)
 				return
 			}
-			row("FILE", "KEYS", "REVISION", "SLOT", "SIZE", "TIME", "DIGEST")
-			row(human.Cell(s.File), s.Keys, s.Revision, s.Slot, human.Bytes(s.Bytes), s.took(), s.Digest)
+			row("FILE", "KEYS", "REVISION", "SIZE", "TIME", "DIGEST")
+			row(human.Cell(s.File), s.Keys, s.Revision, human.Bytes(s.Bytes), s.took(), s.Digest)
 		})
 	})
 }

@@ -11,6 +11,7 @@ import (
 	"paxos/internal/base/exit"
 	"paxos/internal/base/human"
 	"paxos/internal/ctl/cli"
+	"paxos/internal/disk/salvage"
 	"paxos/internal/disk/snapshot"
 	"paxos/internal/disk/wal"
 )
@@ -98,7 +99,8 @@ func (f *File) begin(h snapshot.Header) (io.Writer, error) {
 			human.Cell(f.path), old.Cluster, h.Cluster)
 	case h.Slot < old.Slot:
 		return nil, exit.Errorf(exit.Conflict, hint,
-			"%s is a backup of slot %d, and the new backup only reaches slot %d", human.Cell(f.path), old.Slot, h.Slot)
+			"%s has later writes than the new backup, which lacks its last %s", human.Cell(f.path),
+			salvage.CountEntries(old.Slot-h.Slot))
 	}
 	_, err := f.Seek(0, io.SeekStart)
 	return f, errors.Join(err, f.Truncate(0))

@@ -244,7 +244,7 @@ func (f *followCmd) printStored(file *archive.File) {
 	case f.Format == "json":
 		_ = f.PrintJSON(s, "")
 	case file.IsBase:
-		fmt.Fprintf(f.Out, "%s  a base of slot %d, %s\n", human.Cell(s.File), s.Slot, human.Bytes(s.Bytes))
+		fmt.Fprintf(f.Out, "%s  a base of %s, %s\n", human.Cell(s.File), utcTime(s.Time), human.Bytes(s.Bytes))
 	}
 	f.hasStored = true
 }

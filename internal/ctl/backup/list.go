@@ -56,10 +56,9 @@ enough to detect a truncated backup; verify reads everything. Exit code 3: PLACE
 			}
 		}
 		return pr.Print(list, func(row func(...any)) {
-			row("BACKUP", "CLUSTER", "TIME", "SLOT", "SIZE", "DAMAGE")
+			row("BACKUP", "CLUSTER", "TIME", "SIZE", "DAMAGE")
 			for _, b := range list {
-				row(human.Cell(b.File), b.Cluster, b.Time.Format(time.DateTime+" UTC"), human.Dash(b.Slot),
-					human.Bytes(b.Bytes),
+				row(human.Cell(b.File), b.Cluster, b.Time.Format(time.DateTime+" UTC"), human.Bytes(b.Bytes),
 					human.Dash(human.OptionalCell(b.Damage+b.Unread)))
 			}
 		})

@@ -19,6 +19,7 @@ import (
 	"paxos/internal/ctl/plans"
 	"paxos/internal/disk/packs"
 	"paxos/internal/disk/salvage"
+	"paxos/internal/kv"
 	"paxos/paxos"
 )
 
@@ -72,7 +73,7 @@ func Recover(env *cli.Env) *cobra.Command {
 		Short: "Makes a new cluster from all that is left, after a quorum of disks is lost for good.",
 		Long: `Start all acceptors, and leave the learners running: only their memory may have the last minute.
 Name all backups, and the data directories that no node runs on or that are damaged. The result is
-the newest state among all these, plus the later slots of the journals.
+the newest state among all these, plus the later writes in the journals.
 
 Without --accept-loss, recover only shows the plan and what may be missing. With --accept-loss, all
 acceptors and learners leave the old cluster for good. Once the new state is durable, they rename
@@ -139,12 +140,11 @@ func (r *recoverCmd) recover(ctx context.Context) error {
 		if r.plan.Resumes { // the state is already the new cluster's
 			row(fmt.Sprintf("it has %d keys", out.Keys))
 		} else {
-			row(fmt.Sprintf("it has %d keys, and is complete up to slot %d and revision %d", out.Keys, out.Slot,
-				out.Revision))
+			row(fmt.Sprintf("it has %d keys, and is complete up to revision %d", out.Keys, out.Revision))
 		}
 		if out.FromDisks > 0 {
-			row(fmt.Sprintf("%d more slots come from the remaining disks; these slots may include "+
-				"unacknowledged writes, and may lack acknowledged writes", out.FromDisks))
+			row(fmt.Sprintf("the remaining disks add %s, which may include unacknowledged writes, and may lack "+
+				"acknowledged writes", salvage.CountEntries(out.FromDisks)))
 		}
 		row("may be missing: " + out.Missing)
 	})
@@ -267,6 +267,14 @@ func (r *recoverCmd) checkRoom() error {
 	return nil
 }
 
+// baseRevision returns the revision of the state that the recovery begins with, or 0 if that is not known.
+func (r *recoverCmd) baseRevision() paxos.Number {
+	if r.statePlan.Base < 0 {
+		return paxos.Number(kv.New().Revision())
+	}
+	return paxos.Number(r.statePlan.Holdings[r.statePlan.Base].Revision)
+}
+
 func (r *recoverCmd) planRows(row func(...any)) {
 	p := r.plan
 	row("lost:",
@@ -277,7 +285,7 @@ func (r *recoverCmd) planRows(row func(...any)) {
 	row("result:", r.statePlan.Result())
 	row("acceptors:", fmt.Sprintf("%s; %d may fail", human.List(p.Acceptors), (len(p.Acceptors)-1)/2))
 	row("learners:", human.List(p.Learners))
-	row("may be missing:", p.Missing(fmt.Sprintf("SLOT %d", p.Applied-1)))
+	row("may be missing:", p.Missing(r.baseRevision()))
 	if !r.options.NoEntries {
 		row("not kept:", "old revisions; if keys were deleted by mistake, export them first (docs/operate/recovery.md)")
 	}

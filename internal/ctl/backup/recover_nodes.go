@@ -71,6 +71,7 @@ func damagedNode(s *plans.Survivor, base paxos.Slot, advice string) *salvage.Sou
 func (r *recoverCmd) learnerSources(s *plans.Survivor) []*salvage.Source {
 	source := &salvage.Source{Holding: holdingOf(s)}
 	source.Base, source.Live = max(s.State.Applied, 1)-1, s.State.CaughtUp
+	source.Revision = kv.Revision(s.Health.Revision)
 	if c := s.State.Configuration; c != nil {
 		source.Replaces = c.Instead
 	}

@@ -37,7 +37,7 @@ func (r *recoverCmd) run(ctx context.Context) (*recoverResult, error) {
 	state, complete := result.State.(*kv.View), result.Complete.(*kv.View)
 	out := &recoverResult{Plan: r.plan, Slot: complete.Applied() - 1, Revision: paxos.Number(complete.Revision()),
 		LogTime: complete.Time(), FromDisks: r.statePlan.Entries(), Keys: state.Sizes().Keys, Skipped: result.Skipped}
-	out.Missing = r.plan.Missing(fmt.Sprintf("SLOT %d AND REVISION %d", out.Slot, out.Revision))
+	out.Missing = r.plan.Missing(out.Revision)
 	if len(result.Skipped) > 0 {
 		out.Missing = "the keys " + salvage.QuoteKeys(result.Skipped) + ". Apart from these: " + out.Missing
 	}

@@ -30,7 +30,7 @@ above the backup's, and older history is compacted, so that old watchers notice.
 checked first. Repeat the command to resume, or to send the state to learners that have none.
 
 You may name any number of backups and data directories. The result is the newest state in them, plus
-the later slots of the journals. Each value comes from any copy that is intact.
+the later writes in the journals. Each value comes from any copy that is intact.
 
 A source may be the place of an archive (paxosctl backup --follow). --until or --revision then ends
 the replay of its log there. The moment is printed, with its revision, before anything changes.
@@ -151,6 +151,7 @@ func (b *loadedBackup) revisionWarning(plan plans.Restore, next firstState) stri
 		return tooLong + "as in the backup. For short ones, write the keys into a new cluster with restore --prefix"
 	case next.(*kv.View).Revision() >= kv.FirstLongRevision:
 		return tooLong + "because they follow this machine's clock. If it is wrong, restore onto blank nodes again"
+	case b.etcd != nil && !b.etcd.IsOurs: // its programs have seen only etcd's revisions
 	case view.Version() < paxos.HistoryVersion || b.versionRaised || b.etcd != nil && !b.etcd.HasFullState:
 		// A release before cluster version 5 may have restored this backup, with long revisions.
 		return "revisions have at most 14 digits. If programs have seen longer ones, from a restore or recovery by " +

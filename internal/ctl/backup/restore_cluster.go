@@ -111,12 +111,12 @@ func (r *restoreCmd) printResult(out RestoreResult, hasKeys bool) error {
 	took := time.Duration(out.Millis) * time.Millisecond
 	return r.Print(out, func(row func(...any)) {
 		if !hasKeys {
-			row("CLUSTER", "RESTORED", "SLOT", "TIME")
-			row(out.Cluster, when, out.Slot, took)
+			row("CLUSTER", "RESTORED", "TIME")
+			row(out.Cluster, when, took)
 			return
 		}
-		row("CLUSTER", "RESTORED", "KEYS", "REVISION", "SLOT", "TIME")
-		row(out.Cluster, when, out.Keys, out.Revision, out.Slot, took)
+		row("CLUSTER", "RESTORED", "KEYS", "REVISION", "TIME")
+		row(out.Cluster, when, out.Keys, out.Revision, took)
 	})
 }
 

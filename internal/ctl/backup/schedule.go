@@ -130,8 +130,8 @@ func (k *scheduleCmd) run(cmd *cobra.Command) (err error) {
 		return err
 	}
 	return errors.Join(k.Print(s, func(row func(...any)) {
-		row("BACKUP", "KEYS", "REVISION", "SLOT", "SIZE", "TIME", "REMOVED")
-		row(human.Cell(s.File), s.Keys, s.Revision, s.Slot, human.Bytes(s.Bytes), s.took(), len(s.Removed))
+		row("BACKUP", "KEYS", "REVISION", "SIZE", "TIME", "REMOVED")
+		row(human.Cell(s.File), s.Keys, s.Revision, human.Bytes(s.Bytes), s.took(), len(s.Removed))
 	}), s.pruneErr)
 }
 

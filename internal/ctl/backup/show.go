@@ -241,7 +241,7 @@ func (l *loader) printBackup(s showResult) error {
 			name  string
 			value any
 		}{
-			{"cluster", cluster}, {"written", modified}, {"slot", s.Slot}, {"revision", s.Revision},
+			{"cluster", cluster}, {"written", modified}, {"revision", s.Revision},
 			{"history from", max(s.Compacted, 1)}, {"keys", s.Keys}, {"values of send", s.Values}, {"locks", s.Locks},
 			{"elections", s.Elections}, {"leases", s.Leases}, {"sessions", s.Sessions},
 			{"idempotency keys", s.IdempotencyKeys}, {"size", human.Bytes(s.Bytes)}, {"digest", s.Digest},

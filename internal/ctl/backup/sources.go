@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"errors"
+	"fmt"
 	"io"
 	"os"
 	"path/filepath"
@@ -238,7 +239,8 @@ func (l *loader) build(ctx context.Context, plan *salvage.Plan, sources []*salva
 		l.Note("left out, because their values are damaged in all copies: %s", salvage.QuoteKeys(result.Skipped))
 	}
 	if result.Guessed != 0 {
-		l.Note("slot %d needs a lost value, so its commands and later ones may have had other effects", result.Guessed)
+		l.Note("a write after revision %d needs a lost value, so it and later writes may have had other effects",
+			result.Guessed)
 	}
 	return result, nil
 }
@@ -261,7 +263,8 @@ func (l *loader) loadSources(ctx context.Context, args []string) (*loadedBackup,
 	}
 	switch {
 	case plan.Last == 0:
-		return nil, exit.Errorf(exit.Failure, addSourcesHint, "no state can be read, and no journal begins with slot 1")
+		return nil, exit.Errorf(exit.Failure, addSourcesHint,
+			"no state can be read, and no journal goes back to the first write")
 	case plan.LacksChosenSlots() && !l.allowOlder:
 		for _, a := range l.places {
 			if a.missingKeyErr != nil { // the missing writes are in encrypted files
@@ -281,7 +284,11 @@ func (l *loader) loadSources(ctx context.Context, args []string) (*loadedBackup,
 			return nil, err
 		}
 	} else {
-		noteProgress(l.Printer, "%s; it lacks all writes after slot %d", plan.Result(), plan.Last)
+		end := "later writes"
+		if hasKeys {
+			end = fmt.Sprint("writes after revision ", view.Revision())
+		}
+		noteProgress(l.Printer, "%s; it lacks all %s", plan.Result(), end)
 		for _, line := range plan.Warnings(time.Now()) {
 			noteProgress(l.Printer, "%s", line)
 		}

@@ -310,14 +310,19 @@ func idsOfRole(nodes []diagnose.NodeStatus, role paxos.RoleName) (ids []paxos.No
 	return ids
 }
 
-// Missing describes the writes that the recovered state may lack. last describes the last recovered write.
-func (p *Recovery) Missing(last string) string {
+// Missing describes the writes that the recovered state may lack. It is complete up to the given revision, which is 0
+// if it is not known.
+func (p *Recovery) Missing(revision paxos.Number) string {
 	if p.Resumes {
 		return "what the plan of the interrupted run has named"
 	}
 	if p.Doubt == "" {
 		return "no write that a client service acknowledged: every learner has run since before the loss. A value " +
 			"that only a proposer confirmed, at /propose, may be missing"
+	}
+	last := "THAT STATE"
+	if revision != 0 {
+		last = fmt.Sprint("REVISION ", revision)
 	}
 	return fmt.Sprintf("ALL THAT WAS WRITTEN AFTER %s, acknowledged or not: %s", last, p.Doubt)
 }

@@ -294,8 +294,8 @@ func (s *followRun) skipGap(ctx context.Context, t *segmenter) error {
 	} else if err := t.open.checkContinuedBy(page.LogPage); err != nil {
 		return err
 	}
-	s.Failed(fmt.Errorf("the archive has a gap: the learners no longer have slot %d, so it continues at slot %d, with "+
-		"a new base", t.next(), page.Watermark))
+	s.Failed(errors.New("the archive has a gap: the learners no longer have the writes after its end, so it continues " +
+		"from now, with a new base"))
 	t.flush()
 	s.queue(t)
 	*t = *segmenterAt(s.timeline, page)

@@ -169,6 +169,7 @@ func (in *inspector) fillGap(ctx context.Context, after Span, end *File) (stored
 			stored = append(stored, new(segment.File))
 		}
 	}
-	in.Note("the slots %d to %d were missing or damaged, and are stored again", after.Last+1, end.Last)
+	in.Note("the writes from %s to %s UTC were missing or damaged, and are stored again",
+		after.To.UTC().Format(time.DateTime), end.Time.UTC().Format(time.DateTime))
 	return stored, nil
 }

@@ -44,7 +44,7 @@ func (s *followRun) resume(ctx context.Context) (*segmenter, error) {
 	default:
 		t, s.progress.last = newSegmenter(last, minTime(last.Time, roundDown(end.asked))), last.File
 	}
-	s.Note("following the cluster %s from slot %d on", end.Cluster, t.next())
+	s.Note("following the cluster %s", end.Cluster)
 	s.timeline, s.progress.timeline = t.open.Timeline, t.open.Timeline
 	return t, nil
 }

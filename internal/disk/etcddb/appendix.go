@@ -33,10 +33,10 @@ func (r *reader) isWrittenByThisStore() bool {
 // readAllButKeys reads the appendix if the file has a valid one. Otherwise it reads etcd's leases and users.
 func (r *reader) readAllButKeys() error {
 	record := r.get(metaBucket, appendixKey)
-	switch ours := r.isWrittenByThisStore(); {
-	case ours && record != nil:
+	switch r.IsOurs = r.isWrittenByThisStore(); {
+	case r.IsOurs && record != nil:
 		return r.readAppendix(record)
-	case ours:
+	case r.IsOurs:
 		r.note("WARNING: an earlier release of this store wrote the file, with only keys and their leases. " +
 			"It has NO USERS, so anybody may read a cluster that is restored from it")
 	}

@@ -24,6 +24,7 @@ type Database struct {
 	State        *kv.View     // at etcd's revision, without what cannot be imported
 	Digest       paxos.Digest // hash of the file without its checksum
 	Bytes        int64        // size of the file
+	IsOurs       bool         // this store wrote the file, and no etcd has used it since
 	HasFullState bool         // the file holds the complete state of one of this store's clusters
 	// Unimportable has one sentence for each user, role or alarm that this store cannot import.
 	Unimportable []string

@@ -79,21 +79,23 @@ type Result struct {
 	Complete paxos.State
 	// Skipped lists the keys that were left out.
 	Skipped []string
-	// Guessed is the first slot whose commands read a lost value, for which zeros were substituted, or 0. From that
-	// slot on, commands may have had different effects than in the original cluster.
-	Guessed paxos.Slot
+	// Guessed is the revision at which a command first read a lost value, for which zeros were substituted, or 0. From
+	// then on, commands may have had different effects than in the original cluster.
+	Guessed kv.Revision
 }
 
 // LostError lists keys whose values are damaged in all sources.
 type LostError struct {
 	Keys []string
-	// Slot, if not 0, cannot be applied without the one value in Keys. More values may be lost.
-	Slot paxos.Slot
+	// Revision, if not 0, is where the replay stopped, because the next command needs the one value in Keys. More
+	// values may be lost.
+	Revision kv.Revision
 }
 
 func (e *LostError) Error() string {
-	if e.Slot != 0 {
-		return fmt.Sprintf("slot %d needs the value of %s, which is damaged in all copies", e.Slot, QuoteKeys(e.Keys))
+	if e.Revision != 0 {
+		return fmt.Sprintf("a write after revision %d needs the value of %s, which is damaged in all copies",
+			e.Revision, QuoteKeys(e.Keys))
 	}
 	return fmt.Sprintf("values that are damaged in all copies: %d, those of %s", len(e.Keys), QuoteKeys(e.Keys))
 }
@@ -116,8 +118,7 @@ func (p *Plan) Build(ctx context.Context, sources []*Source, b Builder) (_ *Resu
 			return nil, err
 		}
 		if base.State.Applied()-1 != p.Holdings[p.Base].Base {
-			return nil, fmt.Errorf("%s no longer has the state of slot %d", p.Holdings[p.Base].Name,
-				p.Holdings[p.Base].Base)
+			return nil, fmt.Errorf("the state of %s has changed since the plan was made", p.Holdings[p.Base].Name)
 		}
 	}
 	r := &Result{Base: *base, Complete: base.State}

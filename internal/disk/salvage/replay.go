@@ -111,9 +111,9 @@ func (r *Result) apply(m *kv.Machine, entry paxos.Entry, skipLost bool) error {
 		case !ok || !missing.Change.IsHole():
 			return err
 		case !skipLost:
-			return &LostError{Keys: []string{missing.Change.Head().Key}, Slot: entry.Slot}
+			return &LostError{Keys: []string{missing.Change.Head().Key}, Revision: m.Revision()}
 		}
 		missing.Change.Move(&kv.Location{Pack: zeroPack{}})
-		r.Guessed = cmp.Or(r.Guessed, entry.Slot)
+		r.Guessed = cmp.Or(r.Guessed, m.Revision())
 	}
 }

@@ -47,8 +47,9 @@ type Holding struct {
 	Replaces []paxos.ClusterID
 	History  *paxos.History
 
-	// Base is the last slot of its state, or 0 if it has none.
-	Base paxos.Slot
+	// Base is the last slot of its state, or 0 if it has none. Revision is that state's, or 0 if it is not known.
+	Base     paxos.Slot
+	Revision kv.Revision
 	// Live means that the base is in the memory of a learner that has followed the log to its end. Saved is when any
 	// other base was written, if that is known.
 	Live  bool
@@ -96,6 +97,12 @@ func (h *Holding) SetFromHeader(next paxos.Slot, members paxos.Members, eras []p
 	}
 }
 
+// setFromView is like SetFromHeader for a state of the store, which also has a revision.
+func (h *Holding) setFromView(view *kv.View) {
+	h.SetFromHeader(view.Applied(), view.Members(), view.Eras())
+	h.Revision = view.Revision()
+}
+
 // lastChosen returns the last slot that the source proves to be chosen.
 func (h *Holding) lastChosen() paxos.Slot { return max(h.Base, h.Chosen, max(h.History.End(), 1)-1) }
 
@@ -107,7 +114,7 @@ func (h *Holding) isBlank() bool { return h.Base == 0 && h.Chosen == 0 && len(h.
 func SourceFromBase(name string, cluster paxos.ClusterID, base *Base) *Source {
 	s := &Source{Holding: Holding{Name: name, Cluster: cluster, Base: base.State.Applied() - 1}, base: base}
 	if view, ok := base.State.(*kv.View); ok {
-		s.SetFromHeader(view.Applied(), view.Members(), view.Eras())
+		s.setFromView(view)
 		s.Offer = func(_ context.Context, holes *Holes) error {
 			for c := range view.Changes() {
 				if err := holes.offerChange(c); err != nil {

@@ -89,7 +89,7 @@ func (s *savedState) readHeader(r io.Reader) error {
 	}
 	view, err := kv.ReadHeader(in)
 	if err == nil {
-		s.SetFromHeader(view.Applied(), view.Members(), view.Eras())
+		s.setFromView(view)
 	}
 	return err
 }

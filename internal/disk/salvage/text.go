@@ -1,32 +1,28 @@
 package salvage
 
 import (
-	"cmp"
 	"fmt"
 	"slices"
 	"time"
 
 	"paxos/internal/base/human"
+	"paxos/paxos"
 )
+
+// These texts are for operators, so they name revisions and times, and no slots. The revision that an entry of the log
+// leads to is known only once the entry is applied, so entries are counted.
+
+// CountEntries returns "1 log entry" or "3 log entries".
+func CountEntries[N ~int | ~uint64](n N) string {
+	return fmt.Sprint(n, " log ", human.Plural(int(n), "entry", "entries"))
+}
 
 // Sources returns a line for each source, such as a backup or a journal: what the source has, and why the plan leaves
 // it out if it does.
 func (p *Plan) Sources() (lines []string) {
-	for i, h := range p.Holdings {
-		text := "nothing"
-		if h.Base > 0 {
-			text = fmt.Sprintf("a state of slot %d", h.Base)
-		} else if h.Archived && len(h.Votes) > 0 {
-			text = fmt.Sprintf("the log from slot %d to %d", h.Votes[0].First, h.Votes[0].Last)
-		} else if h.Archived {
-			text = "no log to add"
-		} else if len(h.Votes) > 0 {
-			first := slices.MinFunc(h.Votes, func(a, b Run) int { return cmp.Compare(a.First, b.First) })
-			last := slices.MaxFunc(h.Votes, func(a, b Run) int { return cmp.Compare(a.Last, b.Last) })
-			text = fmt.Sprintf("votes from slot %d to %d", first.First, last.Last)
-		} else if h.Chosen > 0 {
-			text = fmt.Sprintf("no votes to add; it knows of slot %d", h.Chosen)
-		}
+	for i := range p.Holdings {
+		h := &p.Holdings[i]
+		text := p.describe(h)
 		if h.Damage != "" {
 			text += "; DAMAGED: " + h.Damage
 		}
@@ -41,22 +37,52 @@ func (p *Plan) Sources() (lines []string) {
 	return lines
 }
 
-// Result says how the state is made: from which saved state (the base), and how many later slots.
+// describe says what a source has. It measures a log by how far it reaches beyond the plan's base.
+func (p *Plan) describe(h *Holding) string {
+	var base, last paxos.Slot
+	for _, run := range h.Votes {
+		last = max(last, run.Last)
+	}
+	if p.Base >= 0 {
+		base = p.Holdings[p.Base].Base
+	}
+	switch {
+	case h.Base > 0:
+		return "a state" + h.atRevision()
+	case last > base && base == 0:
+		return CountEntries(last)
+	case last > base:
+		return CountEntries(last-base) + " after the newest state"
+	case last > 0 || h.Chosen > 0 || h.Archived:
+		return "no log entries to add"
+	}
+	return "nothing"
+}
+
+// atRevision returns " at revision 8", or "" if the revision of the base is not known.
+func (h *Holding) atRevision() string {
+	if h.Revision == 0 {
+		return ""
+	}
+	return fmt.Sprint(" at revision ", h.Revision)
+}
+
+// Result says how the state is made: from which saved state (the base), and how many later entries.
 func (p *Plan) Result() string {
 	switch {
 	case p.Last == 0:
 		return "AN EMPTY STORE"
 	case p.Base < 0:
-		return fmt.Sprintf("all %s come from the journals", human.Count(p.Entries(), "slot"))
+		return "the state is made of " + CountEntries(p.Entries()) + " from the journals"
 	}
 	base := &p.Holdings[p.Base]
-	text := fmt.Sprintf("the state is that of %s up to slot %d", human.Cell(base.Name), base.Base)
+	text := "the state is that of " + human.Cell(base.Name) + base.atRevision()
 	if n := p.Entries(); n > 0 {
 		subject := "journals add"
 		if !slices.ContainsFunc(p.Steps, func(s Step) bool { return !p.Holdings[s.Source].Archived }) {
 			subject = "the archive adds"
 		}
-		text += fmt.Sprintf("; %s %s, up to slot %d", subject, human.Count(n, "slot"), p.Last)
+		text += fmt.Sprintf("; %s %s", subject, CountEntries(n))
 	}
 	return text
 }
@@ -70,11 +96,11 @@ func (p *Plan) Warnings(now time.Time) (lines []string) {
 	switch {
 	case p.Unused == 0:
 	case p.options.NoEntries:
-		lines = append(lines, fmt.Sprintf("journals have votes up to slot %d, which only the program can apply: keep "+
-			"all directories, because they are the only copy of these commands", p.Unused))
+		lines = append(lines, fmt.Sprintf("journals have %s after this state, which only the program can apply: keep "+
+			"all directories, because they are the only copy of these commands", CountEntries(p.Unused-p.Last)))
 	case p.options.Only == "":
-		lines = append(lines, fmt.Sprintf("no journal has slot %d, so the votes after it, up to slot %d, cannot be "+
-			"used", p.Last+1, p.Unused))
+		lines = append(lines, fmt.Sprintf("the journals have a gap, so the last %s cannot be used",
+			CountEntries(p.Unused-p.Last)))
 	}
 	if p.Base >= 0 && p.Entries() == 0 && !p.Holdings[p.Base].Live {
 		age := "of unknown age"
@@ -91,8 +117,11 @@ func (p *Plan) Warnings(now time.Time) (lines []string) {
 // Shortfall returns the warning for a result that lacks slots which a source proves to be chosen.
 func (p *Plan) Shortfall() string {
 	h := &p.Holdings[p.Furthest]
-	text := fmt.Sprintf("the result ends at slot %d, but %s shows that the cluster reached slot %d", p.Last,
-		human.Cell(h.Name), p.Reached)
+	text := fmt.Sprintf("the result lacks later writes: %s shows that the cluster went on for %s", human.Cell(h.Name),
+		CountEntries(p.Reached-p.Last))
+	if h.Base == p.Reached && h.Revision != 0 {
+		text += fmt.Sprint(", to revision ", h.Revision)
+	}
 	if h.Base > 0 && h.Damage != "" {
 		text += ", and cannot be read: " + h.Damage
 	}

@@ -1854,7 +1854,7 @@ paths:
     post:
       operationId: initCluster
       tags: [nodes]
-      summary: The message of this name, by hand; or, with Upgrade, a stream of messages
+      summary: Makes a new cluster of blank nodes, as paxosctl init does
       x-roles: [acceptor]
       parameters:
         - {name: force, in: query, allowEmptyValue: true, description: initialise although a listed learner does not answer, schema: {type: boolean}}
@@ -2760,6 +2760,7 @@ components:
         access: {type: string, enum: [users, certificates, loopback, insecure, exposed], description: "what the node's settings make of a new cluster"}
         plain_gossip: {type: boolean, description: whether the node accepts gossip without a key}
         users: {type: string, enum: [enabled, disabled, pending], description: "at a learner; while they are pending, it serves only operators"}
+        revision: {$ref: '#/components/schemas/Number'}
         needs_certificate: {type: boolean, description: whether keys are refused to callers without a certificate}
         limits: {$ref: '#/components/schemas/Limits'}
         cluster_version: {$ref: '#/components/schemas/ClusterVersion'}
