@@ -39,7 +39,7 @@ func (c Contact) OK() bool { return c.Problem == "" }
 func (c Contact) Why() string {
 	switch c.Problem {
 	case NoCluster:
-		return "no cluster is known: as its members, " + paxos.DescribeShortfall(c.Answering, c.Needed)
+		return "the cluster is not known yet: " + paxos.DescribeShortfall(c.Answering, c.Needed)
 	case NoProposer:
 		return "no proposer answers"
 	case NoQuorum:

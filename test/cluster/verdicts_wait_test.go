@@ -12,6 +12,18 @@ import (
 	"paxos/test/support/testutil"
 )
 
+func TestVerdictsKeepTheAnswersIfTheWaitUsesUpTheTimeout(t *testing.T) {
+	testcluster.Run(t, testcluster.Options{Machines: 3}, func(t *testing.T, c *testcluster.Cluster) {
+		leader := c.Leader()
+		c.Except(leader)[0].PowerOff()
+		for _, name := range []string{"explain", "status"} {
+			if r := leader.Paxosctl(name, "--timeout", "1s"); r.Code != exit.OK {
+				t.Errorf("%s: %v", name, r)
+			}
+		}
+	})
+}
+
 // The other machines elect a leader while the diagnosis waits for the silent one.
 func TestVerdictsDescribeTheEndOfTheWait(t *testing.T) {
 	for _, name := range []string{"explain", "status", "the page"} {

@@ -83,7 +83,7 @@ func nameNodes(ids, all []paxos.NodeID) string {
 	return human.List(names)
 }
 
-// markCuts gives a reason to each node on the smaller side of a cut, unless the node has one.
+// markCuts sets Why for each node on the smaller side of a cut, unless Why is already set.
 func (e *Explanation) markCuts() {
 	for _, list := range [][]Node{e.Acceptors, e.Proposers, e.Learners, e.Clients} {
 		for i, x := range list {

@@ -41,8 +41,8 @@ type Explanation struct {
 	service           Service
 	partlyUnreachable bool // a client service reaches a leader, but some running node does not answer the caller
 
-	cuts     cuts
-	cutSides []cutSide
+	cuts     cuts      // the injected cuts that the nodes report
+	cutSides []cutSide // the smaller side of each of them
 
 	lacksRoom         bool   // the quorum needs an acceptor whose disk is full
 	stateLimitProblem string // why a learner's state exceeds its size limit, or ""

@@ -66,13 +66,18 @@ func ExamineCurrent(nodes []Target, examine func([]Target) Status) Status {
 	if len(answering) == len(nodes) || time.Since(begun) < staleAfter {
 		return st
 	}
-	again := examine(answering)
-	st.Leader = again.Leader
+	again := examine(answering).Nodes
 	for i, n := range st.Nodes {
-		if n.Health != nil {
-			st.Nodes[i], again.Nodes = again.Nodes[0], again.Nodes[1:]
+		if n.Health == nil {
+			continue
 		}
+		if again[0].Health != nil { // the wait may have used up the caller's time
+			st.Nodes[i] = again[0]
+		}
+		again = again[1:]
 	}
+	st.Leader = ""
+	st.FindLeader()
 	return st
 }
 
@@ -206,19 +211,13 @@ func (n NodeStatus) Summary() string {
 	switch n.Role {
 	case paxos.ProposerRole:
 		if Leads(*n.Health) {
-			answer, need := "acceptors answer", "are"
-			if n.Field("acceptors_answering") == "1" {
-				answer = "acceptor answers"
-			}
-			if n.Field("acceptors_needed") == "1" {
-				need = "is"
-			}
 			in := ""
 			if c := n.Health.Configuration; c != nil && c.Number > 0 {
 				in = fmt.Sprintf(" in configuration %d", c.Number)
 			}
-			return fmt.Sprintf("leads with ballot %v%s; %s %s, %s %s needed", n.RoleState().Ballot, in,
-				n.Field("acceptors_answering"), answer, n.Field("acceptors_needed"), need)
+			state := n.RoleState()
+			return fmt.Sprintf("leads with ballot %v%s; %s", state.Ballot, in,
+				paxos.DescribeShortfall(state.Answering, state.Needed))
 		}
 		return "follows " + cmp.Or(n.Field("leader"), "nobody")
 	case paxos.AcceptorRole:

@@ -65,8 +65,8 @@ func NotAppliedError(reason paxos.Reason, answering, needed int) *Error {
 		e.Hint = "it was not applied; start acceptors or repair the network, then send it again"
 		e.Answering, e.Needed = &answering, &needed
 	case paxos.NoCluster:
-		e.Detail = fmt.Sprintf("no quorum of acceptors has said yet which cluster this is: %d of them answered, %d "+
-			"are needed", answering, needed)
+		e.Detail = "no quorum of acceptors has said yet which cluster this is: " +
+			paxos.DescribeShortfall(answering, needed)
 		e.Hint = "it was not applied; start acceptors, or see paxosctl explain if their disks are lost; " +
 			"only a new cluster needs paxosctl init (on Kubernetes scripts/run.sh)"
 		e.Answering, e.Needed = &answering, &needed
