@@ -31,9 +31,9 @@ func (c *driver) streamingReader(h *testcluster.Host, key string) *client.Client
 	return reader
 }
 
-// streamedCalls returns how many calls on streams a host's client service has answered with success.
+// streamedCalls returns how many gets on streams a host's client service has answered with success.
 func streamedCalls(h *testcluster.Host) (n int) {
-	line := regexp.MustCompile(`paxos_http_requests_total\{.*class="2xx".*method="STREAM".*route="/send".*\} (\d+)`)
+	line := regexp.MustCompile(`paxos_http_requests_total\{.*class="2xx".*route="/kv \(stream\)".*\} (\d+)`)
 	if found := line.FindStringSubmatch(h.Do(paxos.ClientRole, "GET /metrics", "").Body); found != nil {
 		n, _ = strconv.Atoi(found[1])
 	}

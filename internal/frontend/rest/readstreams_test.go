@@ -36,7 +36,7 @@ func (n *testNode) streamedQueries(t testing.TB) int { return n.streamedQueriesO
 func (n *testNode) streamedQueriesOfClass(t testing.TB, digit string) (queries int) {
 	t.Helper()
 	_, page := n.get(t, "/metrics")
-	lines := regexp.MustCompile(`(?m)^requests\{class="` + digit + `xx",method="STREAM".*\} ([0-9]+)$`)
+	lines := regexp.MustCompile(`(?m)^requests\{class="` + digit + `xx",.*(?:"STREAM"|\(stream\)").*\} ([0-9]+)$`)
 	for _, line := range lines.FindAllSubmatch(page, -1) {
 		count, err := strconv.Atoi(string(line[1]))
 		testutil.Must(t, err)

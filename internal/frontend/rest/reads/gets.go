@@ -25,7 +25,7 @@ type LocalFinder interface {
 
 // StreamedGets returns the constructor of the handlers that answer reads on the streams of Go clients.
 func (k *Keys) StreamedGets(local LocalFinder) func(*streams.Stream) streams.Handler {
-	route := k.Measures.Requests.Route("STREAM", "/send")
+	route := k.Measures.Requests.Route("GET", "/kv (stream)")
 	return func(stream *streams.Stream) streams.Handler {
 		s := &getStream{keys: k, local: local, route: route, stream: stream, pending: map[getOptions]*getBatch{}}
 		context.AfterFunc(stream.Context, s.releaseUnsent)
