@@ -133,6 +133,9 @@ func TestLinesOfKeysAndValuesAreImported(t *testing.T) {
 	if kinds != "sent sent bad-request " || !strings.Contains(list[0].Hint, "/kv?import") || list[1].Hint != "" {
 		t.Errorf("%s: %+v", kinds, list)
 	}
+	if status, b := w.client.post(t, "/kv?import=false", body); status != http.StatusBadRequest {
+		t.Errorf("?import=false was read line by line: %d %s", status, b)
+	}
 	if list, _ := w.postLines(t, "/send", `{"key":"d","value":"2"}`+"\n", ndjson...); list[0].Hint != "" {
 		t.Errorf("/send returned a hint: %+v", list)
 	}

@@ -42,8 +42,12 @@ func (s *Server) PostMany(c *gin.Context) error {
 	if err != nil {
 		return err
 	}
-	if _, imported := c.GetQuery("import"); imported || isNDJSON(c) {
-		return s.postLines(c, timeout)
+	imported, err := httpio.Flag(c, "import")
+	if err != nil {
+		return httpio.BadRequest(err, "")
+	}
+	if imported || isNDJSON(c) {
+		return s.postLines(c, timeout, imported)
 	}
 	b, err := httpio.ReadBody(c, s.JSONBytes())
 	if err != nil {
@@ -85,13 +89,9 @@ type ndjsonRequest struct {
 
 // postLines answers a request whose body has one command, or one exported key, on each line. The handler's goroutine
 // reads and submits the lines, while a second goroutine writes the answers.
-func (s *Server) postLines(c *gin.Context, timeout time.Duration) error {
+func (s *Server) postLines(c *gin.Context, timeout time.Duration, imported bool) error {
 	if err := refuseSingleCommandHeaders(c); err != nil {
 		return httpio.BadRequest(err, `with NDJSON, put each command's idempotency key into its field "key"`)
-	}
-	imported, err := httpio.Flag(c, "import")
-	if err != nil {
-		return httpio.BadRequest(err, "")
 	}
 	control := httpio.Controller(c)
 	if err := control.EnableFullDuplex(); err != nil {

@@ -37,7 +37,7 @@ func (s *Server) PostSend(c *gin.Context) error {
 			return httpio.BadRequest(errors.New("parameter wait: NDJSON requests always wait for the outcome"),
 				"omit the parameter")
 		}
-		return s.postLines(c, call.Timeout)
+		return s.postLines(c, call.Timeout, false)
 	}
 	// In JSON, one byte of a value may take six: \u0000.
 	b, err := httpio.ReadBody(c, 6*int64(s.Settings.MaxValueBytes)+httpbase.SmallRequestBytes)
