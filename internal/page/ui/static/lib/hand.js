@@ -2,6 +2,7 @@
 import { call, newKey } from './api.js';
 import { compareBallots, formatBallot, parseBallot } from './ballot.js';
 import { cluster, nodesOf } from './feed.js';
+import { storage } from './store.js';
 
 /** @typedef {{slot: string, ballot: string, value: string | null}} Entry */
 
@@ -43,8 +44,15 @@ const holdMillis = 90000;
  */
 const gamePrefix = 'paxos-game-';
 
+/**
+ * Notes when a game's hold ends, or without a time that it has ended.
+ * @param {string} game
+ * @param {number} [end]
+ */
+const noteHold = (game, end) => (end ? storage()?.setItem(game, String(end)) : storage()?.removeItem(game));
+
 /** Reports whether a game in some tab of this browser holds the proposers. */
-export const isGameOn = () => Object.entries(localStorage)
+export const isGameOn = () => Object.entries(storage() ?? {})
   .some(([name, end]) => name.startsWith(gamePrefix) && Number(end) > Date.now());
 
 /** Releases the proposers that answer. */
@@ -60,10 +68,9 @@ export function holdProposers() {
   const proposers = nodesOf('proposer')
     .toSorted((a, b) => Number(a.phase === 'leading') - Number(b.phase === 'leading'));
   const game = gamePrefix + newKey();
-  const noteHold = () => localStorage.setItem(game, String(Date.now() + holdMillis));
-  noteHold();
+  noteHold(game, Date.now() + holdMillis);
   const hold = async () => {
-    noteHold();
+    noteHold(game, Date.now() + holdMillis);
     /** @type {Reply[]} */
     const replies = [];
     for (const { node, away } of proposers) {
@@ -76,11 +83,11 @@ export function holdProposers() {
   const { faults = [] } = cluster.value.place ?? {};
   const held = faults.length && !faults.some((f) => f.scene)
     ? call('ui/api/faults', { method: 'DELETE' }).then(hold) : hold();
-  let last = held.catch(() => localStorage.removeItem(game)); // the caller shows the error
+  let last = held.catch(() => noteHold(game)); // the caller shows the error
   // A hold that was refused is not renewed. If a renewal fails, a later move shows the effect.
   const timer = setInterval(() => { last = held.then(hold).catch(() => {}); }, renewMillis);
   const releaseNow = () => {
-    localStorage.removeItem(game);
+    noteHold(game);
     if (!isGameOn()) releaseProposers().catch(() => {}); // the hold then ends by itself
   };
   addEventListener('pagehide', releaseNow);

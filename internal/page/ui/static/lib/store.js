@@ -50,14 +50,18 @@ export function useStore(store) {
  * @param {T} usual
  */
 export function preference(name, choices, usual) {
-  const store = new Store(usual);
-  try {
-    store.value = choices.find((choice) => choice === localStorage.getItem(name)) ?? usual;
-    store.subscribe((choice) => localStorage.setItem(name, choice));
-  } catch {
-    // The browser allows no storage, so the choice lasts until the page is closed.
-  }
+  const store = new Store(choices.find((choice) => choice === storage()?.getItem(name)) ?? usual);
+  store.subscribe((choice) => storage()?.setItem(name, choice));
   return store;
+}
+
+/** Returns the browser's local storage, or undefined if the browser blocks it. */
+export function storage() {
+  try {
+    return localStorage;
+  } catch {
+    return undefined;
+  }
 }
 
 export const theme = preference('paxos-theme', ['light', 'dark'],

@@ -52,6 +52,7 @@ export function Restore({ old, seen, now, onDone }) {
   return html`<div ref=${notice}>
     ${action.busy && html`<p class="soft" role="status">${t('history.restoring')}</p>`}
     <${Failure} error=${action.error} />
+    ${action.error && html`<button onClick=${onDone}>${t('close')}</button>`}
     ${state === 'refused' && html`<div class="notice warn" role="alert">
       <strong>${t('history.refused')}</strong>
       <${Collision} seen=${seen} now=${now} />
