@@ -70,11 +70,11 @@ func counter(p *playback) {
 	p.check(resentSlot == slots[visits-1], "the copy was answered with slot %d", resentSlot)
 	p.checkLearners("visits", fmt.Sprint(visits))
 	p.narrate(text(
-		"Still %d. The copy got a slot too, but it carries the same id as the first request, its idempotency "+
+		"Still %d. The copy got slot %d, but it carries the same id as the first request, its idempotency "+
 			"key. So each learner skipped it, and repeated the answer of slot %d.",
-		"Ainda %d. A cópia também ganhou um slot, mas leva o mesmo id do primeiro pedido, a sua chave de "+
-			"idempotência. Por isso cada learner a ignorou e repetiu a resposta do slot %d.", visits, resentSlot),
-		p.writeEvents(copySlot))
+		"Ainda %d. A cópia ganhou o slot %d, mas leva o mesmo id do primeiro pedido, a sua chave de "+
+			"idempotência. Por isso cada learner a ignorou e repetiu a resposta do slot %d.", visits, copySlot,
+		resentSlot), p.writeEvents(copySlot))
 }
 
 // lastAnswered returns the slot whose result a client service has just received. It looks in the events, because the

@@ -5,7 +5,7 @@ import { after, afterEach, test } from 'node:test';
 import { api, eventually, inspect, node, onMachines, photograph, put, start } from './cluster.js';
 import { checkReplay, readFrame } from './frames.js';
 import { newPicker, playRandomly } from './moves.js';
-import { checkSentence } from './sentences.js';
+import { awaitLiveLeader, checkSentence } from './sentences.js';
 
 /** @typedef {import('./cluster.js').Page} Page */
 
@@ -187,6 +187,7 @@ async function checkSteps(page, scene, withLooks) {
     if (withLooks && scene === 'duel' && [6, 7].includes(n)) await checkOnPhone(page, `duel-${n}`);
     if (withLooks) await checkLooks(page, `${scene}-${n}`);
     if (step.kind === 'done') return;
+    if (n === 1) await awaitLiveLeader(page); // the scene may just have moved the leadership
     previous = await readFrame(page);
     await card.getByRole('button', { name: /^(Next|Continue)$/ }).click();
   }
