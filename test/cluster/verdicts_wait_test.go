@@ -4,6 +4,7 @@ package cluster
 
 import (
 	"encoding/json"
+	"strings"
 	"testing"
 
 	"paxos/internal/base/exit"
@@ -20,6 +21,46 @@ func TestVerdictsKeepTheAnswersIfTheWaitUsesUpTheTimeout(t *testing.T) {
 			if r := leader.Paxosctl(name, "--timeout", "1s"); r.Code != exit.OK {
 				t.Errorf("%s: %v", name, r)
 			}
+		}
+	})
+}
+
+func TestATimeoutThatIsTooShortGivesNoVerdict(t *testing.T) {
+	testcluster.Run(t, testcluster.Options{Machines: 3}, func(t *testing.T, c *testcluster.Cluster) {
+		leader := c.Leader()
+		for _, h := range c.Except(leader) {
+			h.PowerOff()
+		}
+		if r := leader.Paxosctl("explain", "--timeout", "100ms"); !strings.Contains(r.Err, "not known") {
+			t.Errorf("explain: %v", r)
+		}
+	})
+}
+
+func TestTheOnlyMachineWithAWorkingLearnerCannotStop(t *testing.T) {
+	testcluster.Run(t, testcluster.Options{Machines: 3}, func(t *testing.T, c *testcluster.Cluster) {
+		v, h := &verdictTest{Cluster: c, t: t}, c.Leader()
+		var learners, acceptors []paxos.NodeID
+		for _, other := range c.Except(h) {
+			learners = append(learners, other.ID(paxos.LearnerRole))
+			acceptors = append(acceptors, other.ID(paxos.AcceptorRole))
+		}
+		v.cut(learners, acceptors)
+		if r := h.Paxosctl("explain", "--can-stop", h.Name); !strings.Contains(r.Err, "has a working learner") {
+			t.Errorf("explain: %v", r)
+		}
+	})
+}
+
+// The leader needs an election timeout to notice that its quorum is gone.
+func TestVerdictsDoNotTrustALeaderWhoseQuorumWasJustKilled(t *testing.T) {
+	testcluster.Run(t, testcluster.Options{Machines: 3}, func(t *testing.T, c *testcluster.Cluster) {
+		leader := c.Leader()
+		for _, h := range c.Except(leader) {
+			h.Kill()
+		}
+		if r := leader.Paxosctl("explain"); r.Code != exit.Unavailable || !strings.Contains(r.Out, "0 more may fail") {
+			t.Errorf("explain: %v", r)
 		}
 	})
 }

@@ -107,6 +107,21 @@ func (e *Explanation) canAvoidOpenSlots(learner Node) bool {
 	return len(slices.DeleteFunc(e.votersOf(learner.ID), isAhead)) >= e.readQuorum()
 }
 
+// RoleOnlyOn returns a role that works only on these machines, or "". It ignores the nodes that do not answer.
+func (e *Explanation) RoleOnlyOn(machines []string) paxos.RoleName {
+	needed := min(e.Quorum.Needed, len(e.votersOf("")))
+	works := func(x Node) bool { return x.ready() && len(e.votersOf(x.ID)) >= needed }
+	for _, list := range [][]Node{e.Learners, e.Proposers, e.Clients} {
+		others := slices.DeleteFunc(slices.Clone(list), func(x Node) bool {
+			return x.Health == nil || x.ID.Machine() == "" || slices.Contains(machines, x.ID.Machine())
+		})
+		if len(others) > 0 && !slices.ContainsFunc(others, works) {
+			return others[0].Health.Role
+		}
+	}
+	return ""
+}
+
 func readyIDs(list []Node) (ids []string) {
 	for _, x := range list {
 		if x.ready() {

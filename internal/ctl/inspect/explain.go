@@ -43,6 +43,9 @@ is unreachable. Exit code 2: the API server denies access to the nodes.`,
 			return err
 		}
 		e := diagnose.Explain(st, platformOf(env, p))
+		if err := checkHadTime(ctx, env, p, st, e); err != nil {
+			return err
+		}
 		for i, r := range e.Remedies {
 			e.Remedies[i].Command = env.AddClusterFlags(r.Command)
 		}
@@ -67,6 +70,16 @@ is unreachable. Exit code 2: the API server denies access to the nodes.`,
 	return cmd
 }
 
+// checkHadTime returns an error if a negative verdict may only be due to a short --timeout.
+func checkHadTime(ctx context.Context, env *cli.Env, p *cli.Cluster, st diagnose.Status, e diagnose.Explanation) error {
+	if ctx.Err() == nil || env.Timeout >= p.AnswerTimeout() || len(st.Silent("")) == 0 ||
+		e.Writes.Possible && e.Reads.Possible {
+		return nil
+	}
+	return exit.Errorf(exit.Unavailable, "", "not known: %s did not answer within --timeout; give it %v or more",
+		human.Count(len(st.Silent("")), "node"), p.AnswerTimeout())
+}
+
 // usageOf returns the quotas and, for a full store, the largest prefixes. It leaves out what the caller may not read.
 func usageOf(ctx context.Context, p *cli.Cluster, isFull bool) (u diagnose.Usage) {
 	const largest = 3
@@ -89,7 +102,8 @@ func answerCanStop(env *cli.Env, e diagnose.Explanation, names []string) error {
 }
 
 // checkCanStop returns an error if writes fail, or if stopping the named acceptors or machines would leave no quorum or
-// keep the log from being truncated. A refusal has its advice in its message, because a hint would be a second line.
+// no working node of a role, or keep the log from being truncated. A refusal has its advice in its message, because a
+// hint would be a second line.
 func checkCanStop(e diagnose.Explanation, names []string) error {
 	if len(names) == 0 {
 		return exit.Usagef("--can-stop needs the name of a machine or an acceptor")
@@ -114,6 +128,10 @@ func checkCanStop(e diagnose.Explanation, names []string) error {
 	if len(voting) > e.Quorum.Tolerated {
 		return exit.Errorf(exit.Unavailable, "",
 			"no: the quorum needs %s; stop one at a time, and only while the others vote", strings.Join(names, " or "))
+	}
+	if role := e.RoleOnlyOn(names); role != "" {
+		return exit.Errorf(exit.Unavailable, "",
+			"no: only %s has a working %s; paxosctl explain says why", strings.Join(names, " or "), role)
 	}
 	if full := e.BlockingLearners(names); len(full) > len(e.BlockingLearners(nil)) {
 		return exit.Errorf(exit.Unavailable, "",

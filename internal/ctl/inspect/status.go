@@ -45,20 +45,40 @@ func Status(env *cli.Env) *cobra.Command {
 	return cmd
 }
 
-// settleLimit is how long client services may take to notice that nodes are reachable again.
+// settleLimit is how long nodes may take to notice that others have stopped, or are reachable again.
 const settleLimit = 2 * time.Second
 
-// examineSettled asks all nodes for their health. If all nodes answer and a proposer leads, but no client service
-// serves, an outage may just have ended. It then retries for settleLimit, rather than blame the network.
+// examineSettled asks all nodes for their health. While their answers contradict each other, it retries for
+// settleLimit, rather than blame the network.
 func examineSettled(ctx context.Context, p *cli.Cluster, list []diagnose.Target) diagnose.Status {
 	examine := func(nodes []diagnose.Target) diagnose.Status { return cli.Examine(ctx, p, nodes) }
 	for end := time.Now().Add(settleLimit); ; {
 		st := diagnose.ExamineCurrent(list, examine)
-		if st.Leader == "" || len(st.Silent("")) > 0 || !st.Service(nil).Refused || time.Now().After(end) ||
-			!sleep.For(ctx, settleLimit/20) {
+		if !isUnsettled(st) || time.Now().After(end) || !sleep.For(ctx, settleLimit/20) {
 			return st
 		}
 	}
+}
+
+// isUnsettled reports whether an outage may just have begun or ended. In the first case a proposer still leads, though
+// too few acceptors are in its reach. In the second all nodes answer and a proposer leads, but no client
+// service serves.
+func isUnsettled(st diagnose.Status) bool {
+	i := slices.IndexFunc(st.Nodes, func(n diagnose.NodeStatus) bool { return n.ID == st.Leader && n.Health != nil })
+	if i < 0 {
+		return false
+	}
+	leader, inReach, isAnyLost := st.Nodes[i], 0, false
+	for _, n := range st.Nodes {
+		switch {
+		case n.Role != paxos.AcceptorRole:
+		case n.Health == nil || slices.Contains(leader.Health.CutFrom, n.ID):
+			isAnyLost = true
+		default:
+			inReach++
+		}
+	}
+	return isAnyLost && inReach < leader.RoleState().Needed || len(st.Silent("")) == 0 && st.Service(nil).Refused
 }
 
 // checkUsable returns an error with a remedy if the cluster cannot serve requests. If st lists no client service at
