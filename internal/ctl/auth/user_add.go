@@ -67,6 +67,12 @@ func (a *userAddCmd) run(ctx context.Context, p *cli.Cluster, args []string) (ch
 	if err != nil {
 		return changed, err
 	}
+	defer func() {
+		if err != nil && len(rights) > 0 && (ctx.Err() != nil || errors.Is(err, client.ErrUnknown)) {
+			err = exit.Errorf(exit.Unknown, "repeat the command with --replace",
+				"user %s may exist without its rights: %s", human.Cell(name), cli.Sentence(err))
+		}
+	}()
 	changed, err = p.AddUser(ctx, name, *a.password)
 	if errors.Is(err, client.ErrConflict) {
 		if !a.replace {
@@ -111,7 +117,7 @@ func (a *userAddCmd) rights(name string) (rights []client.Permission, _ error) {
 // checkExistingQuota fails if the new quota would overlap another one, or resize one without --replace. It keeps the
 // limit on keys of a quota that is replaced.
 func (a *userAddCmd) checkExistingQuota(ctx context.Context, p *cli.Cluster) error {
-	const hint = "nothing was changed; choose another prefix, or leave out --quota to share the existing one"
+	const hint = "nothing was changed; choose another prefix, or leave out --quota to share its keys and quota"
 	old, err := overlappingQuota(ctx, p, a.prefixes[0])
 	switch {
 	case old.Prefix == "":

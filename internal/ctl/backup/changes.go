@@ -108,8 +108,11 @@ func (c *changesCmd) listFromStore(env *cli.Env, cmd *cobra.Command) error {
 		c.changes = append(c.changes, Change{KeyChange: change})
 	}
 	if len(list.Changes) == 0 {
-		noteProgress(c.Printer, "the store's history has no change of %s; for a prefix, add --prefix",
-			human.Quote(c.keys.Key))
+		advice := "check the spelling"
+		if c.keys.End == "" {
+			advice = "for a prefix, add --prefix"
+		}
+		noteProgress(c.Printer, "the store's history has no change of %s; %s", human.Quote(c.keys.Key), advice)
 	}
 	if list.More {
 		noteProgress(c.Printer, "earlier changes are left out: see --limit")
@@ -128,7 +131,8 @@ func (c *changesCmd) run(ctx context.Context, address string) error {
 	if err != nil {
 		return err
 	} else if a == nil {
-		return errNoArchive(address)
+		return exit.Errorf(exit.Usage, "name the place into which paxosctl backup --follow writes, and then the key",
+			"there is no archive at %s", human.Cell(address))
 	}
 	a.backups = nil
 	if err := c.selectCluster(ctx, a); err != nil {

@@ -117,7 +117,8 @@ func (u *undoRun) undo(ctx context.Context) error {
 		return u.printPlan(r, p, func(keyState) bool { return true })
 	case r.Different > 0 && !u.onlyMissing && !u.overwrite:
 		return cmp.Or(u.printPlan(r, p, func(s keyState) bool { return s == different }), exit.Errorf(exit.Conflict,
-			"nothing was written; --missing keeps these keys and writes the missing ones, --overwrite writes both",
+			"nothing was written; --missing keeps their present values and writes only the missing keys, "+
+				"--overwrite writes both",
 			"%s %s from the source", human.Count(r.Different, "key"), human.Plural(r.Different, "differs", "differ")))
 	}
 	u.note("%s", r.heading())
