@@ -39,12 +39,20 @@ func (st Status) Service(endpoints []string) (s Service) {
 			continue
 		}
 		usable = usable || used
-		if used && n.Health.Leader != "" {
+		if used && n.Health.Leader != "" && !st.deniesLeading(n.Health.Leader) {
 			s.Leader = n.Health.Leader
 		}
 	}
 	s.Refused = s.Refused && !usable
 	return s
+}
+
+// deniesLeading reports whether a proposer answers, and does not lead. A client service remembers a leader for seconds
+// after it has stepped down.
+func (st Status) deniesLeading(id paxos.NodeID) bool {
+	return slices.ContainsFunc(st.Nodes, func(n NodeStatus) bool {
+		return n.ID == id && n.Health != nil && !Leads(*n.Health)
+	})
 }
 
 // Sentence names the client services at which writes fail.
