@@ -294,8 +294,8 @@ func (s *followRun) skipGap(ctx context.Context, t *segmenter) error {
 	} else if err := t.open.checkContinuedBy(page.LogPage); err != nil {
 		return err
 	}
-	s.Failed(errors.New("the archive has a gap: the learners no longer have the writes after its end, so it continues " +
-		"from now, with a new base"))
+	s.Failed(errors.New("the archive has a gap: the learners no longer have the writes after its end, so it " +
+		"continues from now, with a new base"))
 	t.flush()
 	s.queue(t)
 	*t = *segmenterAt(s.timeline, page)

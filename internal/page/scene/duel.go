@@ -187,7 +187,8 @@ func (p *playback) awaitRefusals(elected client.Event, voters []paxos.NodeID) (r
 		return p.pollUntil(settleTimeout, func() bool { p.collectEvents(); return done() })
 	}
 	isRefused := happens(func() bool {
-		return len(late("accept").atNodes(p.leader)) > 0 && len(late("accept").atNodes(voters...).nodes()) == len(voters)
+		accepts := late("accept")
+		return len(accepts.atNodes(p.leader)) > 0 && len(accepts.atNodes(voters...).nodes()) == len(voters)
 	})
 	p.healIf(func(f local.Fault) bool { return f.IsOneWay })
 	if !isRefused || !happens(func() bool { return len(late("stepped-down")) > 0 }) {
