@@ -61,7 +61,7 @@ func TestRecoverSaysWhatRestartedLearnersHaveLost(t *testing.T) {
 		c.start(c.IDs(paxos.LearnerRole)...)
 		r := c.runRecovery("")
 		if missing := c.CountMissing(written, r.Revision); missing != 50 ||
-			!strings.Contains(r.Missing, fmt.Sprintf("AND REVISION %d, acknowledged or not", r.Revision)) {
+			!strings.Contains(r.Missing, fmt.Sprintf("AFTER REVISION %d, acknowledged or not", r.Revision)) {
 			t.Errorf("%d keys are missing, and it says: %s", missing, r.Missing)
 		}
 		c.PutNew(written, 1)
