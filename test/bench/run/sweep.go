@@ -112,6 +112,14 @@ func (b *bench) measureSweep(ctx context.Context, sys system.System, r *report.R
 			return fmt.Errorf("%s: %w", call, err)
 		}
 		r.Extra[report.CallCPU(call)] = 1e6 * (after - before) / float64(sent.Load()-sentBefore)
+		if b.profile != "" { // the measurement is too short for a profile
+			cell := r.Cell
+			cell.Op = call
+			awaitProfiles := b.startProfiles(ctx, sys, cell, 0)
+			if err := cmp.Or(repeat(call, b.interval*time.Duration(b.intervals)), awaitProfiles()); err != nil {
+				return fmt.Errorf("%s: %w", call, err)
+			}
+		}
 	}
 	return nil
 }
