@@ -65,6 +65,19 @@ func TestVerdictsDoNotTrustALeaderWhoseQuorumWasJustKilled(t *testing.T) {
 	})
 }
 
+// A client service remembers its leader for seconds.
+func TestVerdictsDoNotTrustALeaderThatWasJustKilledWithItsQuorum(t *testing.T) {
+	testcluster.Run(t, testcluster.Options{Machines: 3}, func(t *testing.T, c *testcluster.Cluster) {
+		leader := c.Leader()
+		others := c.Except(leader)
+		leader.Kill()
+		others[0].Kill()
+		if r := others[1].Paxosctl("explain"); r.Code != exit.Unavailable {
+			t.Errorf("explain: %v", r)
+		}
+	})
+}
+
 // The other machines elect a leader while the diagnosis waits for the silent one.
 func TestVerdictsDescribeTheEndOfTheWait(t *testing.T) {
 	for _, name := range []string{"explain", "status", "the page"} {

@@ -47,11 +47,17 @@ func (st Status) Service(endpoints []string) (s Service) {
 	return s
 }
 
-// deniesLeading reports whether a proposer answers, and does not lead. A client service remembers a leader for seconds
-// after it has stepped down.
+// deniesLeading reports whether the proposers contradict that id leads. A client service remembers a leader for seconds
+// after it has stepped down or died. If id is silent, they contradict it if none of them hears a quorum.
 func (st Status) deniesLeading(id paxos.NodeID) bool {
-	return slices.ContainsFunc(st.Nodes, func(n NodeStatus) bool {
-		return n.ID == id && n.Health != nil && !Leads(*n.Health)
+	witnesses := slices.DeleteFunc(slices.Clone(st.Nodes),
+		func(n NodeStatus) bool { return n.Role != paxos.ProposerRole || n.Health == nil })
+	if i := slices.IndexFunc(witnesses, func(n NodeStatus) bool { return n.ID == id }); i >= 0 {
+		return !Leads(*witnesses[i].Health)
+	}
+	return len(witnesses) > 0 && !slices.ContainsFunc(witnesses, func(n NodeStatus) bool {
+		x := Node{NodeStatus: n, roleState: n.RoleState()}
+		return x.countAnswering() >= x.roleState.Needed
 	})
 }
 

@@ -115,7 +115,7 @@ func (e *Explanation) RoleOnlyOn(machines []string) paxos.RoleName {
 		others := slices.DeleteFunc(slices.Clone(list), func(x Node) bool {
 			return x.Health == nil || x.ID.Machine() == "" || slices.Contains(machines, x.ID.Machine())
 		})
-		if len(others) > 0 && !slices.ContainsFunc(others, works) {
+		if len(others) > 0 && !slices.ContainsFunc(others, works) && slices.ContainsFunc(list, works) {
 			return others[0].Health.Role
 		}
 	}

@@ -22,8 +22,8 @@ func Explain(env *cli.Env) *cobra.Command {
 	cmd := &cobra.Command{
 		Use: "explain", Short: "Explains why the cluster can or cannot write and read.", Args: cli.ExactArgs(),
 		Long: `It shows the quorum, the leader, each node's state, how the proposers see the acceptors, and the
-commands that would restore service. Exit code 5: writes are not possible, or Kubernetes' API server
-is unreachable. Exit code 2: the API server denies access to the nodes.`,
+commands that would restore service. Exit code 5: writes are not possible, --timeout is too short to
+tell, or Kubernetes' API server is unreachable. Exit code 2: that server denies access to the nodes.`,
 		Example: "  paxosctl explain\n  paxosctl explain -o json | jq -r .writes.sentence\n  paxosctl explain --context kind-paxos",
 	}
 	canStop := cmd.Flags().StringSlice("can-stop", nil,

@@ -61,12 +61,12 @@ func examineSettled(ctx context.Context, p *cli.Cluster, list []diagnose.Target)
 }
 
 // isUnsettled reports whether an outage may just have begun or ended. In the first case a proposer still leads, though
-// too few acceptors are in its reach. In the second all nodes answer and a proposer leads, but no client
-// service serves.
+// too few acceptors are in its reach, or a client service names a leader that is silent. In the second all nodes answer
+// and a proposer leads, but no client service serves.
 func isUnsettled(st diagnose.Status) bool {
 	i := slices.IndexFunc(st.Nodes, func(n diagnose.NodeStatus) bool { return n.ID == st.Leader && n.Health != nil })
 	if i < 0 {
-		return false
+		return slices.Contains(st.Silent(paxos.ProposerRole), st.Service(nil).Leader)
 	}
 	leader, inReach, isAnyLost := st.Nodes[i], 0, false
 	for _, n := range st.Nodes {
