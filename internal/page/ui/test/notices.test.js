@@ -131,3 +131,18 @@ test('each fault has its own countdown, and a refusal is in the reader\'s langua
   await endFaults(page);
   await cluster.whole();
 });
+
+for (const [state, script] of Object.entries({
+  blocked: `for (const area of ['localStorage', 'sessionStorage']) {
+    Object.defineProperty(window, area, { get() { throw new Error('blocked'); } });
+  }`,
+  full: 'Storage.prototype.setItem = () => { throw new Error("full"); }',
+})) {
+  test(`a choice takes effect although the browser's storage is ${state}`, async () => {
+    const page = await cluster.open('cluster');
+    await page.addInitScript(script);
+    await page.reload();
+    await press(page, 'Português');
+    await page.getByRole('button', { name: 'English', exact: true }).waitFor();
+  });
+}

@@ -1,12 +1,12 @@
 // Requests to the client service that serves the page.
-import { Store } from './store.js';
+import { remember, storage, Store } from './store.js';
 
 /** The API is one level above the page, wherever a proxy has put both. */
 const base = new URL('..', location.href);
 
 /** The token of the user's login. It lasts as long as the tab. */
-export const token = new Store(sessionStorage.getItem('paxos-token') ?? '');
-token.subscribe((value) => sessionStorage.setItem('paxos-token', value));
+export const token = new Store(storage('sessionStorage')?.getItem('paxos-token') ?? '');
+token.subscribe((value) => remember('paxos-token', value, 'sessionStorage'));
 
 /** Counts the answers with the status 401. */
 export const refusals = new Store(0);

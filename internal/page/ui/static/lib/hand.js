@@ -2,7 +2,7 @@
 import { call, newKey } from './api.js';
 import { compareBallots, formatBallot, parseBallot } from './ballot.js';
 import { cluster, nodesOf } from './feed.js';
-import { storage } from './store.js';
+import { remember, storage } from './store.js';
 
 /** @typedef {{slot: string, ballot: string, value: string | null}} Entry */
 
@@ -49,7 +49,7 @@ const gamePrefix = 'paxos-game-';
  * @param {string} game
  * @param {number} [end]
  */
-const noteHold = (game, end) => (end ? storage()?.setItem(game, String(end)) : storage()?.removeItem(game));
+const noteHold = (game, end) => (end ? remember(game, String(end)) : storage()?.removeItem(game));
 
 /** Reports whether a game in some tab of this browser holds the proposers. */
 export const isGameOn = () => Object.entries(storage() ?? {})

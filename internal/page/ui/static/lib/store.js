@@ -51,14 +51,33 @@ export function useStore(store) {
  */
 export function preference(name, choices, usual) {
   const store = new Store(choices.find((choice) => choice === storage()?.getItem(name)) ?? usual);
-  store.subscribe((choice) => storage()?.setItem(name, choice));
+  store.subscribe((choice) => remember(name, choice));
   return store;
 }
 
-/** Returns the browser's local storage, or undefined if the browser blocks it. */
-export function storage() {
+/** @typedef {'localStorage' | 'sessionStorage'} Area */
+
+/**
+ * Writes to the browser's storage, unless that is blocked or full.
+ * @param {string} name
+ * @param {string} value
+ * @param {Area} [area]
+ */
+export function remember(name, value, area = 'localStorage') {
   try {
-    return localStorage;
+    window[area].setItem(name, value);
+  } catch {
+    // The page works without it.
+  }
+}
+
+/**
+ * Returns the browser's storage, or undefined if the browser blocks it.
+ * @param {Area} [area]
+ */
+export function storage(area = 'localStorage') {
+  try {
+    return window[area];
   } catch {
     return undefined;
   }
