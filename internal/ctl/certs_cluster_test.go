@@ -74,6 +74,29 @@ func TestCertsClusterCreatesOnlyMissingFiles(t *testing.T) {
 	checkCertsCommand(t, "cluster "+list, ExitConflict, "copy the machines' gossip key")
 }
 
+func TestCertsClusterRemembersAddedMachines(t *testing.T) {
+	t.Chdir(t.TempDir())
+	const line = "cluster m1=10.0.0.1"
+	checkCertsCommand(t, line, ExitOK, "")
+	checkCertsCommand(t, line+" --added m2=10.0.0.2", ExitOK, "")
+	checkCertsCommand(t, line+" --added m3=10.0.0.3", ExitOK, "")
+	testutil.Must(t, os.Remove("certs/m3.crt"))
+	testutil.Must(t, os.Remove("certs/m3.key"))
+	checkCertsCommand(t, line+" --added m3=10.0.1.3", ExitOK, "")
+	checkCertsCommand(t, line+" --added m4=10.0.0.2", ExitUsage, "delete its line in certs/added-machines")
+	before := readTar(t, "certs/m2.tar")["m2.crt"]
+	checkCertsCommand(t, "renew", ExitOK, "")
+	checkCertsCommand(t, line, ExitOK, "")
+	if readTar(t, "certs/m2.tar")["m2.crt"] == before {
+		t.Error("the added machine's archive lacks the renewed certificate")
+	}
+	operator, err := os.ReadFile("certs/operator.env")
+	testutil.Must(t, err)
+	if !strings.Contains(string(operator), "=10.0.0.1:6001,10.0.0.2:6001,10.0.1.3:6001\n") {
+		t.Errorf("the endpoints are wrong:\n%s", operator)
+	}
+}
+
 func TestCertsClusterWritesNothingForABadList(t *testing.T) {
 	t.Chdir(t.TempDir())
 	for list, wantText := range map[string]string{

@@ -31,7 +31,9 @@ const (
 	operatorName = "admin"
 	// initialMachinesFile records the names of the machines that the cluster began with.
 	initialMachinesFile = "first-machines"
-	minMachines         = 3 // the fewest that tolerate a failure
+	// addedMachinesFile records the machines of --added, as NAME=HOST, for later runs.
+	addedMachinesFile = "added-machines"
+	minMachines       = 3 // the fewest that tolerate a failure
 	// The installed service reads a machine's files from installedDir, as a member of installedGroup.
 	installedDir   = "/etc/paxos"
 	installedGroup = "paxos"
@@ -52,13 +54,14 @@ func certsCluster(pr *cli.Printer) *cobra.Command {
 		Long: `It makes an authority, a gossip key, and certificates for each machine and for the operator admin, and
 keeps those that exist. NAME.tar has a machine's files and settings: unpack it in /etc/paxos there.
 operator.env points paxosctl at the cluster. The operator's certificate lasts a year, and paxosctl renews
-it when needed. After "certs renew", run this command again to update the archives.`,
+it when needed. After "certs renew", run this command again to update the archives. The machines of
+--added are kept in the file added-machines: delete a line there to forget one.`,
 		Example: "  paxosctl certs cluster m1=10.0.0.1,m2=10.0.0.2,m3=10.0.0.3",
 	}
 	c.addFlags(cmd, maxDays)
 	c.clusterFlag(cmd, `the cluster's name (default: the authority's, or "`+certs.DefaultCluster+`")`)
 	cmd.Flags().StringSliceVar(&c.hosts, "host", nil, "further names and addresses of all machines, comma separated")
-	cmd.Flags().StringSliceVar(&c.added, "added", nil, "machines that join the cluster later, as NAME=HOST")
+	cmd.Flags().StringSliceVar(&c.added, "added", nil, "machines that join later, as NAME=HOST; they are remembered")
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
 		if c.initial, c.added = splitMachines(args), splitMachines(c.added); len(c.initial) == 0 {
 			return exit.Usagef("%s: which machines?", cmd.CommandPath())
@@ -69,6 +72,9 @@ it when needed. After "certs renew", run this command again to update the archiv
 }
 
 func (c *clusterCmd) run() (err error) {
+	if err := c.recallAdded(); err != nil {
+		return err
+	}
 	entries, d := slices.Concat(c.initial, c.added), c.directory()
 	isNew := d.CheckMissing("ca") == nil
 	if isNew && len(c.added) == 0 { // a machine that joins needs the cluster's own authority
@@ -77,7 +83,10 @@ func (c *clusterCmd) run() (err error) {
 		return err
 	}
 	endpoints, listErr := config.Endpoints(entries)
-	if listErr != nil {
+	if listErr != nil && len(c.added) > 0 {
+		return exit.Errorf(exit.Usage, "to forget a machine that was added earlier, delete its line in "+
+			human.Cell(filepath.Join(c.dir, addedMachinesFile)), "the machines would refuse this list: %w", listErr)
+	} else if listErr != nil {
 		return exit.Usagef("the machines would refuse this list: %w", listErr)
 	}
 	operator, nameErr := certs.ForOperator(c.cluster, operatorName)
@@ -111,6 +120,10 @@ func (c *clusterCmd) run() (err error) {
 func (c *clusterCmd) writeSettings(entries, endpoints []string) error {
 	err := newfile.Write(filepath.Join(c.dir, initialMachinesFile), []byte(strings.Join(c.initialNames(), " ")+"\n"),
 		0o600)
+	if len(c.added) > 0 {
+		added := []byte(strings.Join(c.added, "\n") + "\n")
+		err = cmp.Or(err, newfile.Write(filepath.Join(c.dir, addedMachinesFile), added, 0o600))
+	}
 	for _, entry := range entries {
 		err = cmp.Or(err, c.writeArchive(entry))
 	}
@@ -124,6 +137,21 @@ func (c *clusterCmd) writeSettings(entries, endpoints []string) error {
 		"service paxos there\nThen, for a new cluster: . %s && paxosctl init", human.Cell(c.dir), installedDir,
 		human.Quote(filepath.Join(c.dir, "operator.env")))
 	return nil
+}
+
+// recallAdded puts the added machines of earlier runs before those of --added, which may give them new addresses.
+func (c *clusterCmd) recallAdded() error {
+	text, err := os.ReadFile(filepath.Join(c.dir, addedMachinesFile))
+	if errors.Is(err, fs.ErrNotExist) {
+		return nil
+	}
+	isNamed := func(earlier string) bool {
+		name, _, _ := strings.Cut(earlier, "=")
+		return slices.ContainsFunc(slices.Concat(c.initial, c.added),
+			func(entry string) bool { return strings.HasPrefix(entry, name+"=") })
+	}
+	c.added = append(slices.DeleteFunc(strings.Fields(string(text)), isNamed), c.added...)
+	return err
 }
 
 // checkInitialMachines fails if the initial machines differ from those of an earlier run. Their addresses may change.
