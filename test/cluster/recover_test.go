@@ -25,7 +25,7 @@ type recoverReport struct {
 func (c *driver) runRecovery(flags string) (r recoverReport) {
 	c.t.Helper()
 	c.awaitCtl("recover "+flags, exit.OK, "Nothing was changed")
-	c.awaitCtl("recover "+flags, exit.OK, "old revisions; if keys were deleted")
+	c.awaitCtl("recover "+flags, exit.OK, "old revisions; paxosctl backup --stale")
 	out := c.mustCtl("recover --accept-loss --output json " + flags)
 	c.must(json.NewDecoder(strings.NewReader(out[strings.Index(out, "{"):])).Decode(&r))
 	c.t.Logf("recovered up to revision %d, %d slots from disks; may be missing: %s", r.Revision, r.FromDisks, r.Missing)

@@ -75,7 +75,12 @@ func (c *driver) revision() paxos.Number {
 // undoSources has a function for each kind of source of paxosctl restore. It saves the current state, and returns the
 // arguments that name the source.
 var undoSources = map[string]func(*driver) string{
-	"backup":  func(c *driver) string { return c.backUp("") },
+	"backup": func(c *driver) string { return c.backUp("") },
+	"backup's history": func(c *driver) string {
+		revision := c.revision()
+		c.mustCtl("put later 1")
+		return fmt.Sprint(c.backUp(""), " --revision ", revision)
+	},
 	"history": func(c *driver) string { return fmt.Sprint("--revision ", c.revision()) },
 	"directory": func(c *driver) string {
 		c.cluster.Sleep(time.Minute) // until a snapshot is saved

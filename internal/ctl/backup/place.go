@@ -70,8 +70,7 @@ func (l *loader) archiveIn(name string) *openPlace {
 func (l *loader) findPlaces(ctx context.Context, args []string) error {
 	l.places = map[string]*openPlace{}
 	for _, name := range args {
-		isFile := slices.Contains([]string{".backup", backups.EncryptedSuffix, archive.BaseSuffix}, path.Ext(name))
-		if isDirectory(name) || isBucket(name) && !isFile {
+		if mayBePlace(name) {
 			if err := l.findPlace(ctx, name); err != nil {
 				return err
 			}
@@ -115,9 +114,15 @@ func (l *loader) findPlace(ctx context.Context, name string) error {
 	return placeError(err)
 }
 
+func mayBePlace(name string) bool {
+	isFile := slices.Contains([]string{".backup", backups.EncryptedSuffix, archive.BaseSuffix}, path.Ext(name))
+	return isDirectory(name) || isBucket(name) && !isFile
+}
+
 func errNoArchive(name string) error {
-	return exit.Errorf(exit.Usage, "name the place into which paxosctl backup --follow writes; a single backup has "+
-		"one state, and takes no --until or --revision", "%s is not an archive", sourceName(name))
+	return exit.Errorf(exit.Usage, "name the place into which paxosctl backup --follow writes; a single backup "+
+		"takes no --until, and --revision only as in restore NAME.backup --prefix", "%s is not an archive",
+		sourceName(name))
 }
 
 func errNoBackup(address string) error {

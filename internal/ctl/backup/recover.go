@@ -287,7 +287,7 @@ func (r *recoverCmd) planRows(row func(...any)) {
 	row("learners:", human.List(p.Learners))
 	row("may be missing:", p.Missing(r.baseRevision()))
 	if !r.options.NoEntries {
-		row("not kept:", "old revisions; if keys were deleted by mistake, export them first (docs/operate/recovery.md)")
+		row("not kept:", "old revisions; paxosctl backup --stale FILE saves them (docs/operate/recovery.md)")
 	}
 	for _, line := range p.Warnings {
 		row("warning:", line)

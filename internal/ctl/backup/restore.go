@@ -35,9 +35,10 @@ the later writes in the journals. Each value comes from any copy that is intact.
 A source may be the place of an archive (paxosctl backup --follow). --until or --revision then ends
 the replay of its log there. The moment is printed, with its revision, before anything changes.
 
---prefix or --match brings keys back into a running cluster. Without a source, --revision takes them
-from the store's own history. The command compares first, and writes the missing keys. If any key
-differs, it lists those, writes nothing, and exits with 4: --missing or --overwrite then decides.
+--prefix or --match brings keys back into a running cluster. --revision then also takes them from the
+history in a backup, or without a source from that of the store.
+The command compares first, and writes the missing keys. If any key differs, it lists those, writes
+nothing, and exits with 4: --missing or --overwrite then decides.
 It deletes nothing, and never touches an equal key. A key that another writer changes meanwhile
 stays as that writer left it (exit code 4). A leased key returns only if its lease still lives. Sent
 values, locks and elections do not return. Repeat the command to resume.
@@ -111,6 +112,10 @@ func (l *loader) restoreKeys(ctx context.Context, keys *undo.Command, args []str
 	if len(args) == 0 {
 		return keys.RunFromHistory(ctx, kv.Revision(l.revision), l.spool.Spill)
 	}
+	var rewindTo kv.Revision
+	if len(args) == 1 && !mayBePlace(args[0]) { // a backup has no log to replay, but it has old revisions
+		rewindTo, l.revision = kv.Revision(l.revision), 0
+	}
 	l.needsValue = keys.Needs
 	b, err := l.loadBackup(ctx, args)
 	if err != nil {
@@ -121,8 +126,14 @@ func (l *loader) restoreKeys(ctx context.Context, keys *undo.Command, args []str
 		return exit.Usagef("--prefix: the backup is of a program's own state machine, and has no keys")
 	}
 	base, _ := b.replayedFrom.(*kv.View)
-	return keys.Run(ctx, &undo.Source{Name: sourceName(b.name), Cluster: b.header.Cluster, Time: b.time, State: state,
-		Base: base, IsEtcd: b.etcd != nil && !b.etcd.HasFullState})
+	source := &undo.Source{Name: sourceName(b.name), Cluster: b.header.Cluster, Time: b.time, State: state, Base: base,
+		IsEtcd: b.etcd != nil && !b.etcd.HasFullState}
+	if rewindTo != 0 {
+		if err := keys.Rewind(source, rewindTo, l.spool.Spill); err != nil {
+			return err
+		}
+	}
+	return keys.Run(ctx, source)
 }
 
 // loadedBackup is a state that was read from a backup, or built from several sources.
