@@ -36,6 +36,7 @@ func quorum(p *playback) {
 		"Há %d acceptors, e vamos parar %s. As escritas ainda vão funcionar?", len(p.acceptors),
 		processes(spare...)), 0,
 		text("Yes", "Sim"), text("No", "Não"))
+	p.collectEvents() // to know where their logs end
 	p.stop(spare...)
 	p.resetEvents()
 	slot := p.put(service, "enough", "red", inOtherProcesses(p.learners, spare...))

@@ -145,6 +145,7 @@ func (p *playback) updateView() string {
 type cursor struct {
 	start string
 	last  paxos.Number
+	next  paxos.Slot // where the node's log ended at that position
 }
 
 // resetEvents starts a new section of the scene: it records the nodes' states, and forgets the events so far except the
@@ -152,10 +153,17 @@ type cursor struct {
 func (p *playback) resetEvents() {
 	p.earlierVotes = slices.Concat(p.earlierVotes, p.seen.ofKind("accepted")).last(maxEarlier / 2)
 	p.statesAtReset = map[paxos.NodeID]observe.Node{}
+	for id, at := range p.cursors { // a node that does not answer still has its log
+		p.statesAtReset[id] = observe.Node{Next: at.next}
+	}
 	for _, log := range p.fetch(func(cursor) client.Events { return client.Events{Limit: 1} }) {
-		p.statesAtReset[log.Node] = observe.NodeOf(diagnose.Target{ID: log.Node, Role: log.Role}, log)
+		p.statesAtReset[log.Node] = stateIn(log)
 	}
 	p.seen, p.shown = nil, nil
+}
+
+func stateIn(log client.Log) observe.Node {
+	return observe.NodeOf(diagnose.Target{ID: log.Node, Role: log.Role}, log)
 }
 
 // collectEvents adds the new events of all nodes to p.seen.
@@ -192,7 +200,7 @@ func (p *playback) fetch(selectEvents func(cursor) client.Events) []client.Log {
 	asking.Wait()
 	for _, log := range logs {
 		if log.Node != "" {
-			p.cursors[log.Node] = cursor{log.Start, log.Last}
+			p.cursors[log.Node] = cursor{log.Start, log.Last, stateIn(log).Next}
 			p.seen = append(p.seen, log.Events...)
 		}
 	}

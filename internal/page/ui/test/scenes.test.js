@@ -176,6 +176,8 @@ async function checkSteps(page, scene, withLooks) {
     const step = JSON.parse(told.match(/(?<=^data: ).*/gm)[n - 1]);
     assert.equal(step.kind === 'done', n === step.of, `step ${n} of ${step.of} is of the kind ${step.kind}`);
     if (step.before && step.events) {
+      const blank = step.before.nodes.filter(({ role, away, next }) => role === 'acceptor' && away && next === '0');
+      assert.deepEqual(blank, [], 'a stopped acceptor is shown without its votes');
       const frames = await checkReplay(page, step.before, step.events, async ([first]) => (
         withLooks && ['backoff', 'promise', 'accept', 'nack'].includes(first?.kind) &&
           photograph(page, `${scene}-${n}-${first.kind}`)));
