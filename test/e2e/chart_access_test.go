@@ -18,15 +18,18 @@ import (
 // writes a key with them, as the chart's notes say. The image has paxosctl, and no curl.
 const programPod = `{"spec":{"volumes":[{"name":"paxos","secret":{"secretName":"paxos-program"}}],
 "containers":[{"name":"program","image":%q,"volumeMounts":[{"name":"paxos","mountPath":"/paxos"}],
-"command":["paxosctl","put","by-pod","written","--endpoints=https://client.paxos:6001","--tls-ca=/paxos/ca.crt",
+"command":["paxosctl","put","by-pod","written","--endpoints=https://%s.paxos:6001","--tls-ca=/paxos/ca.crt",
 "--user=program","--password-file=/paxos/password"]}]}}`
 
-// checkWriteFromPod runs programPod with the image of the machines.
+// checkWriteFromPod runs programPod with the machines' image, at the common Service and at that of one machine.
 func (r *docRunner) checkWriteFromPod() {
 	image := r.kubectl("get", "pod", "m-1", "-o", "jsonpath={.spec.containers[0].image}").stdout
-	r.kubectl("run", "program", "--image", image, "--restart=Never", "--overrides", fmt.Sprintf(programPod, image))
-	r.kubectl("wait", "--for=jsonpath={.status.phase}=Succeeded", "--timeout=55s", "pod/program")
-	r.kubectl("delete", "pod", "program")
+	for _, service := range []string{"client", "m-2-client"} {
+		r.kubectl("run", "program", "--image", image, "--restart=Never", "--overrides",
+			fmt.Sprintf(programPod, image, service))
+		r.kubectl("wait", "--for=jsonpath={.status.phase}=Succeeded", "--timeout=55s", "pod/program")
+		r.kubectl("delete", "pod", "program")
+	}
 	r.wantText(r.mustShell("paxosctl get by-pod --kube"), "written")
 }
 

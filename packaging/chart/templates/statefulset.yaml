@@ -50,7 +50,7 @@ spec:
                 labelSelector: {matchLabels: {role: machine}}
       {{- if $tls }}
       {{- $hosts := .Values.tls.hosts }}
-      {{- range list "client" "etcd" "consul" }}
+      {{- range list "client" "$(POD)-client" "etcd" "consul" }}
         {{- $host := printf "%s.%s" . $.Release.Namespace }}
         {{- $hosts = concat $hosts (list . $host (print $host ".svc") (print $host ".svc.cluster.local")) }}
       {{- end }}
