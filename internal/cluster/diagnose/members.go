@@ -61,7 +61,7 @@ func (e *Explanation) readQuorum() int {
 func (e *Explanation) lostDiskRemedy(x Node) Remedy {
 	disk := "its own disk"
 	if e.platform.Kubectl != nil {
-		disk = fmt.Sprintf("the volume that its PersistentVolumeClaim %s had", x.ID)
+		disk = "the volume that its PersistentVolumeClaim had"
 	}
 	lost := fmt.Sprintf("%s has lost its disk, and may have forgotten promises and votes", x.ID)
 	switch {

@@ -86,7 +86,8 @@ func (c *Cluster) notDeployed(ctx context.Context) error {
 	if c.Context != "" {
 		detail += " of context " + c.Context
 	}
-	return &Error{Kind: NotDeployed, Detail: detail, Hint: "deploy first: " + c.DeployCommand()}
+	return &Error{Kind: NotDeployed, Detail: detail,
+		Hint: "name another namespace with -n, install the chart, or deploy first: " + c.DeployCommand()}
 }
 
 // get reads an object from the API server.
