@@ -87,7 +87,7 @@ func TestMachineRecoversWithoutTheOtherTwo(t *testing.T) {
 		c.PutNew(written, 50)
 		c.AwaitEqualStates()
 		c.kill("m2", "m3")
-		c.awaitCtl("recover --without m2,m3", exit.Unavailable, "--onto")
+		c.awaitCtl("recover --without m2,m3 --timeout 5s", exit.Unavailable, "--onto")
 		c.awaitCtl("recover "+flags, exit.OK, "do not restart m1")
 		if r := c.runRecovery(flags); !strings.Contains(r.Missing, "may have applied more") {
 			t.Errorf("the recovery does not warn of missing writes: %s", r.Missing)

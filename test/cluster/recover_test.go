@@ -7,10 +7,12 @@ import (
 	"fmt"
 	"strings"
 	"testing"
+	"time"
 
 	"paxos/internal/base/exit"
 	"paxos/paxos"
 	"paxos/test/support/harness"
+	"paxos/test/support/testcluster"
 )
 
 // recoverReport is the report that paxosctl recover prints.
@@ -111,11 +113,29 @@ func TestRecoverTakesFromARemainingDiskWhatNoLearnerHas(t *testing.T) {
 		c.kill(c.IDs(paxos.LearnerRole)...)
 		c.loseDisks("acceptor1", "acceptor2")
 		c.start("learner1")
-		c.awaitCtl("recover --accept-loss", exit.Unavailable, "--without learner2")
+		c.awaitCtl("recover --accept-loss --timeout 5s", exit.Unavailable, "--without learner2")
 		if r := c.runRecovery("--without learner2"); c.CountMissing(written, r.Revision) > 0 || r.Revision != 1 {
 			t.Errorf("%d slots came from the disk, complete up to revision %d; want revision 1 and no missing key",
 				r.FromDisks, r.Revision)
 		}
 		c.PutNew(written, 1)
+	})
+}
+
+func TestRecoverWaitsForMachinesThatAreStarting(t *testing.T) {
+	runWithDriver(t, threeMachines(), func(t *testing.T, c *driver) {
+		written := harness.Written{}
+		c.PutNew(written, 5)
+		c.AwaitEqualStates()
+		c.kill("m2", "m3")
+		done := make(chan testcluster.Result)
+		go func() { done <- c.cluster.Paxosctl("recover", "--accept-loss") }()
+		c.cluster.Sleep(15 * time.Second)
+		c.loseDisks("m2", "m3")
+		if r := <-done; r.Code != exit.OK || !strings.Contains(r.String(), "waiting for the nodes to start") {
+			t.Fatalf("recover has not waited: %v", r)
+		}
+		c.AwaitMachines("m1", "m2", "m3")
+		c.CheckWritten(written)
 	})
 }

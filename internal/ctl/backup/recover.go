@@ -89,7 +89,7 @@ interrupted, run it again.`,
 	cmd.Flags().StringVar(&r.loader.fromCluster, "from-cluster", "",
 		"of a place with several clusters: take the files of this one (default: the running one)")
 	env.RemoteFlags(cmd)
-	cmd.Flags().Lookup("timeout").Usage = "time limit (default: 30m without progress)"
+	cmd.Flags().Lookup("timeout").Usage = "time limit (default: 30s for nodes to start, 30m without progress)"
 	cmd.Flags().BoolVar(&accept, "accept-loss", false, "recover, and accept the loss that the plan shows")
 	cmd.Flags().StringSliceVar(&onto, "onto", nil,
 		"the new cluster's acceptors, or their machines (default: those of the old one)")
@@ -150,11 +150,11 @@ func (r *recoverCmd) recover(ctx context.Context) error {
 	})
 }
 
-// planWithRetry makes both plans, and checks that the state will fit on the disks. It retries the plan of the nodes
-// briefly: a node may be restarting after an earlier run, and a disk that was just lost still counts as answering.
+// planWithRetry makes both plans, and checks that the state will fit on the disks. It waits for nodes that may be
+// starting. It retries other refusals briefly, because a disk that was just lost still counts as answering.
 func (r *recoverCmd) planWithRetry(ctx context.Context, onto, without []paxos.NodeID) error {
 	for begun := time.Now(); ; {
-		err := r.makePlan(ctx, onto, without)
+		err := r.AwaitNodes(ctx, func() error { return r.makePlan(ctx, onto, without) })
 		if err == nil {
 			break
 		}
