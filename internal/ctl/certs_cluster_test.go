@@ -82,6 +82,7 @@ func TestCertsClusterRemembersAddedMachines(t *testing.T) {
 	checkCertsCommand(t, line+" --added m3=10.0.0.3", ExitOK, "")
 	testutil.Must(t, os.Remove("certs/m3.crt"))
 	testutil.Must(t, os.Remove("certs/m3.key"))
+	checkCertsCommand(t, line, ExitConflict, "--added m3=10.0.0.3")
 	checkCertsCommand(t, line+" --added m3=10.0.1.3", ExitOK, "")
 	checkCertsCommand(t, line+" --added m4=10.0.0.2", ExitUsage, "delete its line in certs/added-machines")
 	before := readTar(t, "certs/m2.tar")["m2.crt"]

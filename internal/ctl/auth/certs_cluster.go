@@ -139,9 +139,11 @@ func (c *clusterCmd) writeSettings(entries, endpoints []string) error {
 	return nil
 }
 
-// recallAdded puts the added machines of earlier runs before those of --added, which may give them new addresses.
+// recallAdded puts the added machines of earlier runs before those of --added, which may give them new addresses. A
+// certificate is moved away when the address changes, so a new one is never made for a remembered address.
 func (c *clusterCmd) recallAdded() error {
-	text, err := os.ReadFile(filepath.Join(c.dir, addedMachinesFile))
+	path := filepath.Join(c.dir, addedMachinesFile)
+	text, err := os.ReadFile(path)
 	if errors.Is(err, fs.ErrNotExist) {
 		return nil
 	}
@@ -150,7 +152,16 @@ func (c *clusterCmd) recallAdded() error {
 		return slices.ContainsFunc(slices.Concat(c.initial, c.added),
 			func(entry string) bool { return strings.HasPrefix(entry, name+"=") })
 	}
-	c.added = append(slices.DeleteFunc(strings.Fields(string(text)), isNamed), c.added...)
+	recalled := slices.DeleteFunc(strings.Fields(string(text)), isNamed)
+	for _, entry := range recalled {
+		name, _, _ := strings.Cut(entry, "=")
+		if _, err := os.Stat(c.directory().Certificate(name)); errors.Is(err, fs.ErrNotExist) {
+			return exit.Errorf(exit.Conflict, "nothing was changed; give its present address, as in --added "+
+				human.Cell(entry)+", or delete its line in "+human.Cell(path),
+				"the added machine %s needs a new certificate", human.Cell(name))
+		}
+	}
+	c.added = append(recalled, c.added...)
 	return err
 }
 
