@@ -3,6 +3,7 @@
 package e2e
 
 import (
+	"bytes"
 	"fmt"
 	"path/filepath"
 	"runtime"
@@ -54,6 +55,7 @@ func drillChart(w *testEnv) {
 	w.kubectl("delete", "namespace", "restored", "--wait=false")
 	r.checkUnsafeChangesRefused()
 	r.checkReinstall()
+	r.checkAuthorityReplaced()
 	r.checkNoInitOverData()
 	w.mustRun(scriptLimit, "kubectl", "--context", kubectx, "delete", "namespace", namespace)
 	w.resetHistory()
@@ -115,6 +117,21 @@ func (r *docRunner) checkReinstall() {
 	r.mustShell("helm test paxos -n paxos")
 	r.kubectl("create", "job", "--from=cronjob/backup", "backup-now")
 	r.kubectl("wait", "--for=condition=complete", "--timeout=55s", "job/backup-now")
+}
+
+// checkAuthorityReplaced takes the steps for a stolen key. No revision that has the old keys may stay.
+func (r *docRunner) checkAuthorityReplaced() {
+	before, _ := r.programSecret()
+	security := *r
+	security.page, security.fence = "docs/operate/security.md", "text"
+	security.runSection("Renew and replace", "With Helm")
+	if after, _ := r.programSecret(); bytes.Equal(before["ca.crt"], after["ca.crt"]) {
+		r.t.Error("the programs still trust the old authority")
+	}
+	if kept := r.kubectl("get", "secret", "-l", "owner=helm", "-o", "name").stdout; len(strings.Fields(kept)) != 1 {
+		r.t.Errorf("want only Helm's newest revision, got:\n%s", kept)
+	}
+	r.checkWriteFromPod()
 }
 
 // checkServiceDNS registers a service, and looks it up at the Service dns from the cluster's node.

@@ -51,7 +51,7 @@ var drills = []struct {
 	{"last release", drillLastRelease, true, 7 * time.Minute},
 	{"to TLS", drillEnableTLS, true, 4 * time.Minute},
 	{"machines", drillMachines, true, 9 * time.Minute},
-	{"chart", drillChart, true, 16 * time.Minute},
+	{"chart", drillChart, true, 18 * time.Minute},
 	{"archive with the chart", drillChartArchive, true, 8 * time.Minute},
 	{"template", drillHelmTemplate, true, 6 * time.Minute},
 	{"packages", drillDebianPackage, true, 9 * time.Minute},
