@@ -1,9 +1,15 @@
 package learner
 
-import "paxos/paxos"
+import (
+	"slices"
 
-// maxBackoff is the longest interval between two pulls, in multiples of PullTicks.
-const maxBackoff = 8
+	"paxos/paxos"
+)
+
+const (
+	maxBackoff    = 8 // the longest interval between two pulls, in multiples of PullTicks
+	pullsToAskAll = 2 // one to another learner, and one to the acceptors
+)
 
 // catchUp decides when and whom to ask for missing slots. The handlers are in pull.go.
 //
@@ -44,7 +50,7 @@ func (c *catchUp) tick(isBehind bool) {
 }
 
 // hasAskedAll reports whether both another learner and the acceptors have been asked since the last slot was applied.
-func (c *catchUp) hasAskedAll() bool { return c.attempts >= 2 }
+func (c *catchUp) hasAskedAll() bool { return c.attempts >= pullsToAskAll }
 
 // isDue reports whether to pull now. After hasAskedAll, it backs off while no node answers, because repeated requests
 // for a large page would only delay the reply. It also backs off in an idle cluster, where the learner has pulled for a
@@ -77,6 +83,13 @@ func (c *catchUp) newRequest(to paxos.NodeID, first paxos.Slot, now int) pageReq
 // awaitsVotes reports whether an acceptor's answer to the last pull is still to come.
 func (c *catchUp) awaitsVotes(id paxos.NodeID, now int) bool {
 	return c.links.Expects(c.pulls[id].Request, now)
+}
+
+// awaitsFirstVotes reports whether the acceptors were asked only once since the last slot was applied, and an answer is
+// still to come. Later pulls do not count, because an acceptor that hangs always owes an answer.
+func (c *catchUp) awaitsFirstVotes(acceptors []paxos.NodeID, now int) bool {
+	return c.attempts == pullsToAskAll &&
+		slices.ContainsFunc(acceptors, func(id paxos.NodeID) bool { return c.awaitsVotes(id, now) })
 }
 
 // isPageUseful reports whether the requested page is known to have values: its first slot is chosen, or its link is

@@ -88,7 +88,8 @@ func (l *Learner) requestFinish() {
 		return
 	}
 	m := paxos.Finish{First: l.next, Next: l.highestSeen + 1}
-	if l.catchUp.behindTicks < l.cfg.FinishTicks || !l.catchUp.hasAskedAll() || l.awaitsPage() {
+	if c := &l.catchUp; c.behindTicks < l.cfg.FinishTicks || !c.hasAskedAll() || l.awaitsPage() ||
+		c.awaitsFirstVotes(l.known.Configuration.ListedAcceptors(), l.tick) {
 		m.First = m.Next
 	}
 	l.sendAll(l.peers.Proposers, m)

@@ -87,3 +87,24 @@ func TestLearnerPullsAMissingValueBeforeItAsksForAFinish(t *testing.T) {
 		t.Errorf("pulls = %v, want one to each acceptor", asked)
 	}
 }
+
+func TestLearnerAwaitsTheFirstVotesBeforeItAsksForAFinish(t *testing.T) {
+	link := paxos.Link{Losses: 1, Patience: finishTicks}
+	f := newFixtureWithLinks(t, &link)
+	finishesChosenSlots := func() bool {
+		sent := takeSent[paxos.Finish](f)["p1"]
+		return slices.ContainsFunc(sent, func(m paxos.Finish) bool { return m.First < m.Next })
+	}
+	f.learn("a1", withoutValue(vote(2, ballot(1), "s2")))
+	f.tick(4*finishTicks - pullTicks)
+	link.Calm = 1000
+	f.tick(pullTicks - 1)
+	f.wantValuesFrom("l2")
+	f.deliver("l2", paxos.Chosen{First: 1, Watermark: 3, Floor: 3})
+	if f.tick(1); finishesChosenSlots() {
+		t.Error("the learner asked for a Finish one tick after it had asked for the votes")
+	}
+	if f.tick(9 * finishTicks); !finishesChosenSlots() {
+		t.Error("the learner asks for no Finish, although the acceptors do not answer")
+	}
+}
