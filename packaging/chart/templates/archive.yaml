@@ -21,6 +21,8 @@ spec:
   template:
     metadata:
       labels: {app: archive, {{ include "paxos.toolLabels" . }}}
+      # Each upgrade starts a new pod. The old one's certificate is worthless if the upgrade has replaced the authority.
+      annotations: {paxos/revision: {{ quote $.Release.Revision }}}
     spec:
       {{- include "paxos.toolPod" (dict "root" $ "secret" $secret "lasting" true "commands" (list $command)) | nindent 6 }}
 {{- end }}
