@@ -89,7 +89,7 @@ interrupted, run it again.`,
 	cmd.Flags().StringVar(&r.loader.fromCluster, "from-cluster", "",
 		"of a place with several clusters: take the files of this one (default: the running one)")
 	env.RemoteFlags(cmd)
-	cmd.Flags().Lookup("timeout").Usage = "time limit (default: 30s for nodes to start, 30m without progress)"
+	cmd.Flags().Lookup("timeout").Usage = "time limit of the whole command (default: 30m without progress)"
 	cmd.Flags().BoolVar(&accept, "accept-loss", false, "recover, and accept the loss that the plan shows")
 	cmd.Flags().StringSliceVar(&onto, "onto", nil,
 		"the new cluster's acceptors, or their machines (default: those of the old one)")

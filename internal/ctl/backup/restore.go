@@ -68,6 +68,7 @@ func Restore(env *cli.Env) *cobra.Command {
 	cmd.Flags().StringVar(&values, "values", "auto", "auto, disk or memory; values on disk stay there")
 	l := newLoader(&env.Printer, false)
 	l.restoreFlags(cmd)
+	cmd.Flags().Lookup("revision").Usage += "; with --prefix, of any source"
 	env.StoreFlags(cmd, "time limit (default: 30s without progress)")
 	cmd.Args = func(cmd *cobra.Command, args []string) error {
 		if len(args) == 0 && !keys.IsEmpty() && cmd.Flags().Changed("revision") {

@@ -54,7 +54,7 @@ func (l *loader) restoreFlags(cmd *cobra.Command) {
 	l.sourceFlags(cmd)
 	l.clusterFlag(cmd)
 	cmd.Flags().Var(&l.until, "until", "of an archive: the state just before this moment, such as '10 minutes ago'")
-	cmd.Flags().Uint64Var(&l.revision, "revision", 0, "the state at this revision (of an archive, unless --prefix)")
+	cmd.Flags().Uint64Var(&l.revision, "revision", 0, "of an archive: the state at this revision")
 	cmd.PreRunE = func(cmd *cobra.Command, _ []string) error {
 		if cmd.Flags().Changed("revision") && (l.revision == 0 || !l.until.IsZero()) {
 			return exit.Usagef("--revision takes a number from 1 on, and cannot be combined with --until")
