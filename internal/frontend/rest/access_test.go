@@ -157,12 +157,16 @@ func accessRequest(t *testing.T, n *testNode, route routeKey, outcome string) *h
 		"/outcome":                "/outcome?key=roots",
 		"/outcome/:key":           "/outcome/roots",
 		"/outcome/:key/:sequence": outcome,
+		"/quotas/*key":            "/quotas/none/",
 		"/view-logs":              "/view-logs?limit=10000",
 		"/:message":               streamPath(n.id),
 		"/debug/pprof/:profile":   "/debug/pprof/threadcreate",
 		"/debug/pprof/profile":    "/debug/pprof/profile?seconds=1",
 		"/debug/pprof/trace":      "/debug/pprof/trace?seconds=0.001",
 	}[route.Path], strings.ReplaceAll(e.path, "#", rand.Text()), route.Path)
+	if route == (routeKey{Method: "PUT", Path: "/quotas/*key"}) {
+		e.body = `{"bytes":"1024"}` // the example is invalid, and would be refused before the rights are checked
+	}
 	r, err := http.NewRequest(route.Method, n.url+path, strings.NewReader(e.body))
 	testutil.Must(t, err)
 	if route.Path == "/" {

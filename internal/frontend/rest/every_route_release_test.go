@@ -7,12 +7,17 @@ import (
 	"slices"
 	"strings"
 	"testing"
+
+	"paxos/paxos"
 )
 
 // The nodes must behave as the table in docs/reference/access.md says. It has a row for each route, a column for each
 // kind of caller, and in each cell the expected result.
 func TestAccessTableMatchesTheNodes(t *testing.T) {
 	g := newAuthCluster(t, "--pprof")
+	for version := paxos.FirstVersion + 2; version <= paxos.Reads; version++ { // the table describes the newest
+		g.raiseVersionTo(t, version)
+	}
 	g.mustRequest(t, "POST /send", `{"value":"`+secretText+`"}`)
 	g.mustRequest(t, "PUT /kv/k-"+secretText, secretText, "Idempotency-Key", "roots")
 	callers, rows := readAccessTable(t)
