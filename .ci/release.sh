@@ -220,7 +220,7 @@ further mutants
 part_mutants() {
   reads '*.go' '*/testdata/*' test/mutants go.mod go.sum # a mutant may name a test of any package
   [[ ! $list ]] || { [[ $noting ]] || go run ./test/cmd/mutants -list; return; }
-  go run ./test/cmd/mutants -seeds 1200 -for 20m $(figures -sums mutants)
+  go run ./test/cmd/mutants -seeds 2400 -for 20m $(figures -sums mutants)
 }
 
 further fuzz
