@@ -17,6 +17,7 @@ import (
 	"paxos/client"
 	"paxos/internal/wire"
 	"paxos/test/support/ports"
+	"paxos/test/support/testutil"
 )
 
 // A stream is an HTTP connection that was upgraded to carry many commands as binary frames. Its window is the most
@@ -172,22 +173,23 @@ func TestAbandonedCommandOccupiesTheWindowUntilAnswered(t *testing.T) {
 		}
 		s.sendApplied(w)
 	}))
-	putBriefly := func() error {
-		ctx, cancel := context.WithTimeout(t.Context(), 50*time.Millisecond)
-		defer cancel()
-		_, err := c.Put(ctx, "k", "v", client.WithoutKey())
-		return err
-	}
+	inFlight, abandon := context.WithCancel(t.Context())
+	defer abandon()
 	var running sync.WaitGroup
 	for range 64 {
 		running.Go(func() {
-			if err := putBriefly(); !errors.Is(err, client.ErrUnknown) || !errors.Is(err, context.DeadlineExceeded) {
+			_, err := c.Put(inFlight, "k", "v", client.WithoutKey())
+			if !errors.Is(err, client.ErrUnknown) || !errors.Is(err, context.Canceled) {
 				t.Errorf("in flight: %v", err)
 			}
 		})
 	}
+	testutil.Until(t, "the window is full", func() bool { return received.Load() == 64 })
+	abandon()
 	running.Wait()
-	if err := putBriefly(); !errors.Is(err, client.ErrUnavailable) ||
+	brief, cancel := context.WithTimeout(t.Context(), 50*time.Millisecond)
+	defer cancel()
+	if _, err := c.Put(brief, "k", "v", client.WithoutKey()); !errors.Is(err, client.ErrUnavailable) ||
 		!strings.Contains(err.Error(), "gave no answer within") || received.Load() != 64 {
 		t.Errorf("with a full window: %v, %d received", err, received.Load())
 	}
