@@ -230,9 +230,13 @@ func (w *testCluster) raiseVersionTo(t *testing.T, next paxos.Number) {
 	t.Helper()
 	raise := paxos.Command{Sequence: paxos.Sequence(next), Body: kv.Encode(kv.Raise{Version: next})}
 	learner := paxos.Header{Node: "learner1", Cluster: paxos.ClusterID{7}, Config: testSeeds.Stamp()}
-	testutil.Must(t, w.proposer.routeServer.Take(learner.Envelope("proposer1",
-		paxos.Propose{Commands: []paxos.Command{raise}})))
+	var sent time.Time
 	testutil.Until(t, "the state has the version", func() bool {
+		if time.Since(sent) > 5*time.Second { // a proposer that has lost its lead on a busy host drops the command
+			sent = time.Now()
+			testutil.Must(t, w.proposer.routeServer.Take(learner.Envelope("proposer1",
+				paxos.Propose{Commands: []paxos.Command{raise}})))
+		}
 		version := make(chan paxos.Number, 1)
 		testutil.Must(t, w.learner.loop.Inspect(context.Background(),
 			func() { version <- w.learner.server.parts.Reader.Machine.Version() }))
