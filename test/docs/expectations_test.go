@@ -173,6 +173,8 @@ var expectations = []expectation{
 	{page: cliPage, line: "paxosctl user add alice", before: "paxosctl user delete alice || true"},
 	{page: cliPage, line: "paxosctl user add alice --new-password-file secret",
 		before: "paxosctl user delete alice || true"},
+	{page: cliPage, line: "paxosctl user add team-b --prefix /team-b/ --quota 2GiB",
+		before: "paxosctl quota remove /team-b/"},
 	{page: cliPage, line: "paxosctl user add alice --no-password", before: "paxosctl user delete alice"},
 	{page: cliPage, line: "paxosctl user delete alice", after: "paxosctl user add alice"},
 	{page: cliPage, line: "paxosctl backup --to s3://company-backups/paxos --every 1h --keep 24",
