@@ -249,7 +249,7 @@ var expectations = []expectation{
 	{page: cliPage, line: "paxosctl elect scheduler --observe", endless: true},
 	{page: cliPage, line: "paxosctl service watch web", endless: true,
 		before: "paxosctl service run web --port 8080 --ttl 1h -- sh -c 'kill -9 $PPID' || true"},
-	{page: cliPage, line: "paxosctl read --slot 42", exit: 5},       // there is no such slot yet
+	{page: cliPage, line: "paxosctl read --slot 42", before: "for i in $(seq 42); do paxosctl put slots $i; done"},
 	{page: cliPage, line: "paxosctl restore paxos.backup", exit: 4}, // the cluster already exists
 	{page: cliPage, line: "gunzip <paxos.backup.gz | paxosctl restore -", exit: 4},
 }
