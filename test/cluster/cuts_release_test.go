@@ -8,6 +8,7 @@ import (
 	"testing"
 	"time"
 
+	"paxos/paxos"
 	"paxos/test/support/memnet"
 	"paxos/test/support/testutil"
 )
@@ -32,6 +33,16 @@ func TestCutsOfLargerClusters(t *testing.T) {
 			return s.breakLinks(append(p, extraCuts...), memnet.Link{Cut: true})
 		})
 	}
+	runCutTest(t, "only the hidden leader has a quorum", 0, func(s *cutTest) cutPattern {
+		leader := s.Leader()
+		p := cutPattern{{"client1", leader.Name}}
+		for _, h := range s.With(paxos.ProposerRole) {
+			if h != leader {
+				p = append(p, cutPattern{{h.Name, "acceptor1"}, {h.Name, "acceptor2"}}...)
+			}
+		}
+		return s.breakLinks(p, memnet.Link{Cut: true})
+	})
 	for machines, probability := range map[int]float64{5: 0.3, 0: 0.12} {
 		// Random cuts may miss one broken link between the leader and a client service.
 		runCutTest(t, fmt.Sprint(machines, " machines/detour"), machines, func(s *cutTest) cutPattern {

@@ -47,15 +47,23 @@ func (st Status) Service(endpoints []string) (s Service) {
 	return s
 }
 
-// deniesLeading reports whether the proposers contradict that id leads. A client service remembers a leader for seconds
-// after it has stepped down or died. If id is silent, they contradict it if none of them hears a quorum.
+// heardWithinTicks is how recently an acceptor must have heard a leader to show that it lives: a few heartbeats.
+const heardWithinTicks = 25
+
+// deniesLeading reports whether the nodes contradict that id leads. A client service remembers a leader for seconds
+// after it has stepped down or died. If id is silent, they contradict it if no proposer hears a quorum, and no acceptor
+// hears id.
 func (st Status) deniesLeading(id paxos.NodeID) bool {
 	witnesses := slices.DeleteFunc(slices.Clone(st.Nodes),
 		func(n NodeStatus) bool { return n.Role != paxos.ProposerRole || n.Health == nil })
 	if i := slices.IndexFunc(witnesses, func(n NodeStatus) bool { return n.ID == id }); i >= 0 {
 		return !Leads(*witnesses[i].Health)
 	}
-	return len(witnesses) > 0 && !slices.ContainsFunc(witnesses, func(n NodeStatus) bool {
+	isHeard := slices.ContainsFunc(st.Nodes, func(n NodeStatus) bool {
+		return n.Role == paxos.AcceptorRole && n.Health != nil && n.Health.Leader == id &&
+			n.RoleState().Silent < heardWithinTicks
+	})
+	return !isHeard && len(witnesses) > 0 && !slices.ContainsFunc(witnesses, func(n NodeStatus) bool {
 		x := Node{NodeStatus: n, roleState: n.RoleState()}
 		return x.countAnswering() >= x.roleState.Needed
 	})
