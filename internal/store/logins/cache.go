@@ -145,7 +145,8 @@ func (c *Cache) checkLimited(ctx context.Context, proof store.Credentials,
 	if store.IsUnauthenticated(err) {
 		c.Forget(proof)
 	}
-	if store.IsUnauthenticated(err) || err != nil && ctx.Err() != nil { // an abandoned check costs a hash too
+	// An abandoned check costs a hash too, unless the learner lacked the users.
+	if store.IsUnauthenticated(err) || err != nil && ctx.Err() != nil && serve.CodeOf(err) != serve.Behind {
 		c.limiter.countWrong(proof, c.digestOf(proof))
 	}
 	return login, err

@@ -23,12 +23,15 @@ const rightPassword, hostA, hostB = "right", "here", "there"
 type fakeAuthority struct {
 	calls    atomic.Int32
 	disabled bool
+	isBehind bool // it lacks the newest users, and checks no password
 }
 
 func (a *fakeAuthority) Login(ctx context.Context, c store.Credentials, _ time.Duration) (store.Login, error) {
 	a.calls.Add(1)
 	<-time.After(time.Millisecond) // on the fake clock, so all other callers arrive meanwhile
 	switch {
+	case a.isBehind:
+		return store.Login{}, &serve.Error{Code: serve.Behind}
 	case a.disabled || ctx.Err() != nil:
 		return store.Login{}, ctx.Err()
 	case c.Password != rightPassword:
@@ -115,6 +118,19 @@ func TestAbandonedLoginCountsAsAWrongPassword(t *testing.T) {
 		if got := int(a.calls.Load()); got != nameLimit.burst {
 			t.Errorf("%d passwords were checked, want %d", got, nameLimit.burst)
 		}
+	})
+}
+
+func TestLoginsAtALearnerThatIsBehindLockNobodyOut(t *testing.T) {
+	withCache(t, func(t *testing.T, c *Cache, a *fakeAuthority) {
+		a.isBehind = true
+		for range 100 {
+			ctx, cancel := context.WithTimeout(t.Context(), time.Microsecond)
+			_, _ = c.Login(ctx, store.Credentials{Name: "ann", Password: rightPassword, Host: hostA})
+			cancel()
+		}
+		a.isBehind = false
+		testutil.Must(t, tryLogin(c, "ann", rightPassword, hostA))
 	})
 }
 
