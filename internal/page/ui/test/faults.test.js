@@ -113,10 +113,13 @@ test('after 1,000 writes under faults, the log view equals /chosen and the votes
   const end = Number((await put('load/last', 'x')).slot);
   /** @type {Map<string, string>} */
   const truth = new Map();
+  /** @type {Record<string, number>} the first slot of each learner's log: one may have restarted from a snapshot */
+  const floors = {};
   for (const n of [1, 2]) {
     await eventually(async () => {
-      const { entries } = await api('/chosen?limit=10000', { port: 5000 + n });
-      assert.ok(entries.length >= end);
+      const floor = floors[`learner${n}`] = Number((await api('/slots', { port: 5000 + n })).floor);
+      const { entries } = await api(`/chosen?from=${floor}&limit=10000`, { port: 5000 + n });
+      assert.ok(floor + entries.length > end);
       for (const { slot, ballot, value } of entries) {
         truth.set(`learner${n} ${slot}`, `${value.commands?.length ? 'applied' : 'no-op'} ${ballotText(ballot)}`);
       }
@@ -134,6 +137,7 @@ test('after 1,000 writes under faults, the log view equals /chosen and the votes
       all.map((td) => String(td.getAttribute('data-cell')).split(' ')));
     for (const [node, slot, state, ballot] of cells.filter((cell) => Number(cell[1]) < end)) {
       const learner = node.startsWith('learner');
+      if (learner && Number(slot) < floors[node]) continue;
       assert.equal(learner ? `${state} ${ballot}` : ballot, truth.get(`${node} ${slot}`) ?? '',
         `${node}, slot ${slot}`);
       if (!learner && truth.get(`learner1 ${slot}`)?.endsWith(` ${ballot}`)) assert.equal(state, 'chosen');
