@@ -111,6 +111,7 @@ func (c *Cluster) Terminate(testutil.TB) {
 		m.bridge.Close()
 	}
 	c.ours.Stop()
+	time.Sleep(300 * time.Millisecond) // a sleep.Lag probes once more, which the check for leaked goroutines may see
 }
 
 func (c *Cluster) Client(i int) *clientv3.Client { return c.Members[i].Client }
