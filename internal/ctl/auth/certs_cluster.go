@@ -155,7 +155,8 @@ func (c *clusterCmd) recallAdded() error {
 	recalled := slices.DeleteFunc(strings.Fields(string(text)), isNamed)
 	for _, entry := range recalled {
 		name, _, _ := strings.Cut(entry, "=")
-		if _, err := os.Stat(c.directory().Certificate(name)); errors.Is(err, fs.ErrNotExist) {
+		_, err := os.Stat(c.directory().Certificate(name)) // #nosec G703 -- the operator named the machine
+		if errors.Is(err, fs.ErrNotExist) {
 			return exit.Errorf(exit.Conflict, "nothing was changed; give its present address, as in --added "+
 				human.Cell(entry)+", or delete its line in "+human.Cell(path),
 				"the added machine %s needs a new certificate", human.Cell(name))
