@@ -8,6 +8,7 @@ import (
 	"net"
 	"os"
 	"strings"
+	"sync/atomic"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -106,12 +107,19 @@ func FuzzFrames(f *testing.F) {
 		f.Add(b)
 	}
 	f.Fuzz(func(t *testing.T, b []byte) {
-		in := bytes.NewReader(b)
+		in := &frameReader{from: bytes.NewReader(b), onControl: func(frameKind) error { return nil }}
 		var again []byte
 		for {
-			message, err := readFrame(in)
+			message, err := in.next()
 			if err != nil {
 				break
+			}
+			if in.kind != wholeFrame { // these have other encodings, but cannot make a message longer than the input
+				again = append(again, b[len(again):len(b)-in.from.(*bytes.Reader).Len()]...)
+				if len(message) > len(again) {
+					t.Fatalf("%x gave a message of %d bytes", again, len(message))
+				}
+				continue
 			}
 			if message == nil {
 				again = appendKeepalive(again)
@@ -135,7 +143,7 @@ func FuzzStreams(f *testing.F) {
 		near, far := net.Pipe()
 		var taken []byte
 		s := &stream{Connection: Connection{Conn: near, Peer: "proposer9"}, queue: newSendQueue(nil)}
-		s.Buffered = near
+		s.Buffered, s.congestedAt = near, new(atomic.Int64)
 		s.handle = func(e paxos.Envelope) error {
 			if e.From != "proposer9" {
 				t.Errorf("a message from %q was accepted", string(e.From))
