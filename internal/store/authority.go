@@ -151,6 +151,9 @@ func (r *Reader) Login(ctx context.Context, c Credentials, ttl time.Duration) (L
 	view, _, err := r.state(ctx, Read{Timeout: catchUpLimit})
 	if e, ok := errors.AsType[*serve.Error](err); ok && refusal != nil &&
 		(e.Code == serve.NotAppliedYet || e.Code == serve.Behind) {
+		if c.HasPassword() && IsUnauthenticated(refusal) {
+			return Login{}, serve.NewError(serve.NotAppliedYet, e.Detail, e.Hint) // see MayBeAGuess
+		}
 		return Login{}, err
 	}
 	if err != nil || view.Users() == users && serve.CodeOf(refusal) != serve.Behind {
@@ -218,6 +221,19 @@ func authenticate(ctx context.Context, users *kv.Users, c Credentials) (kv.Ident
 func IsUnauthenticated(err error) bool {
 	var e *serve.Error
 	return errors.As(err, &e) && e.Code == kv.FailUnauthenticated
+}
+
+// MayBeAGuess reports whether a login with a password may have failed because that was checked and found wrong. err is
+// the login's error. A learner that lags answers a wrong password with serve.NotAppliedYet. If the caller has given up,
+// the answer may be lost, unless err says that nothing was checked.
+func MayBeAGuess(err error, isAbandoned bool) bool {
+	switch serve.CodeOf(err) {
+	case kv.FailUnauthenticated, serve.NotAppliedYet:
+		return true
+	case serve.Behind, TooManyLogins:
+		return false
+	}
+	return err != nil && isAbandoned
 }
 
 func unauthenticated(detail string) *serve.Error {

@@ -83,8 +83,8 @@ func (c *cluster) send(n *node, method, path, body string, header http.Header) h
 	if status == http.StatusInsufficientStorage && c.packs { // a required learner cannot save its snapshot
 		status = http.StatusServiceUnavailable
 	}
-	// Logins that timed out count as wrong passwords, so a node may refuse the right one for some seconds.
-	if status == http.StatusTooManyRequests && a.problem.Kind() == "too-many-logins" {
+	// Logins that no learner answered count as guesses, so a client service may briefly refuse the right password.
+	if n.Role != paxos.LearnerRole && a.problem.Kind() == "too-many-logins" {
 		status = http.StatusServiceUnavailable
 	}
 	switch status {

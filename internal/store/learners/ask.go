@@ -114,9 +114,10 @@ type failures struct {
 }
 
 // noteRefusal keeps the last refusal, but prefers the refusal of a learner that is merely behind, because that learner
-// reaches a quorum.
+// reaches a quorum. Of those it prefers serve.NotAppliedYet, which a login counts (store.MayBeAGuess).
 func (f *failures) noteRefusal(err error) {
-	if code := serve.CodeOf(f.refusal); code != serve.NotAppliedYet && code != serve.Behind {
+	kept := serve.CodeOf(f.refusal)
+	if kept != serve.NotAppliedYet && (kept != serve.Behind || serve.CodeOf(err) == serve.NotAppliedYet) {
 		f.refusal = err
 	}
 }

@@ -145,8 +145,7 @@ func (c *Cache) checkLimited(ctx context.Context, proof store.Credentials,
 	if store.IsUnauthenticated(err) {
 		c.Forget(proof)
 	}
-	// An abandoned check costs a hash too, unless the learner lacked the users.
-	if store.IsUnauthenticated(err) || err != nil && ctx.Err() != nil && serve.CodeOf(err) != serve.Behind {
+	if store.MayBeAGuess(err, ctx.Err() != nil) {
 		c.limiter.countWrong(proof, c.digestOf(proof))
 	}
 	return login, err
