@@ -60,8 +60,11 @@ func (st Status) deniesLeading(id paxos.NodeID) bool {
 		return !Leads(*witnesses[i].Health)
 	}
 	isHeard := slices.ContainsFunc(st.Nodes, func(n NodeStatus) bool {
-		return n.Role == paxos.AcceptorRole && n.Health != nil && n.Health.Leader == id &&
-			n.RoleState().Silent < heardWithinTicks
+		if n.Role != paxos.AcceptorRole || n.Health == nil {
+			return false
+		}
+		state := n.RoleState()
+		return state.Led.Proposer == id && state.Silent < heardWithinTicks
 	})
 	return !isHeard && len(witnesses) > 0 && !slices.ContainsFunc(witnesses, func(n NodeStatus) bool {
 		x := Node{NodeStatus: n, roleState: n.RoleState()}
