@@ -135,7 +135,7 @@ part_openapi() {
   builds ./cmd/paxosctl
   lint_new test/openapi test/openapi $full
   compile -C test/openapi ./...
-  building step go tool -C test/openapi -n oapi-codegen >/dev/null
+  building step go build -C test/openapi -o /dev/null github.com/oapi-codegen/oapi-codegen/v2/cmd/oapi-codegen
   building step go build -o /dev/null ./cmd/paxosctl
   tests -C test/openapi ./...
 }
