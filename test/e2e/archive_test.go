@@ -68,6 +68,8 @@ func drillChartArchive(w *testEnv) {
 	r.runSection("Start the follower", "With Helm")
 	w.wantText(w.paxosctl("explain"), "access: closed")
 	w.awaitArchive()
+	r.checkAuthorityReplaced() // the follower must go on, or the steps below miss their writes
+	w.awaitArchive()
 	w.exposeClients()
 	undo := w.useProgramCredentials("https")
 	w.undoDelete()

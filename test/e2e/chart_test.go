@@ -55,7 +55,6 @@ func drillChart(w *testEnv) {
 	w.kubectl("delete", "namespace", "restored", "--wait=false")
 	r.checkUnsafeChangesRefused()
 	r.checkReinstall()
-	r.checkAuthorityReplaced()
 	r.checkNoInitOverData()
 	w.mustRun(scriptLimit, "kubectl", "--context", kubectx, "delete", "namespace", namespace)
 	w.resetHistory()
