@@ -186,9 +186,13 @@ func TestTransactionsAreReadInBothForms(t *testing.T) {
 func startLockService(t *testing.T, gone func() bool) (addr string, requests func() string) {
 	var mu sync.Mutex
 	var list []string
+	place := client.Place{Name: "l o", Key: "locks/l o/x", Held: true, Token: 7, Lease: 0xab}
 	addr = startServer(t, func(w http.ResponseWriter, r *http.Request) {
 		if r.URL.Path == "/watch" {
 			<-r.Context().Done()
+			return
+		} else if r.Method == http.MethodGet { // a holder checks its place if the command takes a second
+			_ = json.NewEncoder(w).Encode(client.Queue{Name: place.Name, Holder: &place})
 			return
 		}
 		mu.Lock()
@@ -202,7 +206,7 @@ func startLockService(t *testing.T, gone func() bool) (addr string, requests fun
 		case strings.HasPrefix(r.URL.Path, "/lease"):
 			_ = json.NewEncoder(w).Encode(client.Leased{Lease: client.Lease{ID: 0xab, TTL: 3000}})
 		default:
-			_ = json.NewEncoder(w).Encode(client.Placed{Place: client.Place{Name: "l o", Key: "locks/l o/x", Held: true, Token: 7, Lease: 0xab}})
+			_ = json.NewEncoder(w).Encode(client.Placed{Place: place})
 		}
 	})
 	return addr, func() string {
