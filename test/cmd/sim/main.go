@@ -41,7 +41,7 @@ on disk), and a tenth are upgraded from the previous version.
   go run ./test/cmd/sim -seed 17 -v           seed 17, with all its messages
   go run ./test/cmd/sim -seed 17 -shrink      the smallest scenario that fails as seed 17 does, as JSON
   go run ./test/cmd/sim -scenario FILE -v     a scenario that was kept
-  go run ./test/cmd/sim -members -for 50m -sums docs/figures/simulation.json
+  go run ./test/cmd/sim -for 50m -sums docs/figures/simulation.json
                                          a leg of a long run; it begins where the last one ended
   go run ./test/cmd/sim -seeds 5000 -within 5m -last docs/figures/simulation-short.json
                                          the short form, and the file that keeps the last run of it
