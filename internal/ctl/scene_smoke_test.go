@@ -84,6 +84,9 @@ func TestEveryScenePlaysInATerminalWithTLSAndUsers(t *testing.T) {
 				t.Fatalf("%s: the step %+v lacks a text: %v", s.Name, step, err)
 			}
 			events += len(step.Events)
+			if s.Name == "choose" {
+				checkElectedWithoutRival(t, step)
+			}
 		}
 		if step.Kind != scene.Done || step.Number != step.Of || events == 0 {
 			t.Errorf("%s ends with %+v after %d events", s.Name, step, events)
@@ -98,6 +101,20 @@ func TestEveryScenePlaysInATerminalWithTLSAndUsers(t *testing.T) {
 		t.Errorf("a scene's temporary acceptor is still a member: %s", members)
 	}
 	sb.runLine(ExitOK, "local down")
+}
+
+// checkElectedWithoutRival fails if the step shows an election that another proposer could have overturned.
+func checkElectedWithoutRival(t *testing.T, step scene.Step) {
+	t.Helper()
+	i := slices.IndexFunc(step.Events, func(e client.Event) bool { return e.Kind == "elected" })
+	if i < 0 {
+		return
+	}
+	for _, n := range step.Before.Nodes {
+		if n.Role == paxos.ProposerRole && !n.Held && n.ID != step.Events[i].Node {
+			t.Errorf("%s was elected while %s was free to campaign", step.Events[i].Node, n.ID)
+		}
+	}
 }
 
 func TestDuelSceneRejectsBothProposersUntilBackoff(t *testing.T) {

@@ -17,17 +17,17 @@ var chooseScene = &Scene{
 
 // choose is the script of chooseScene. It forces an election to show phase 1, and then writes two values.
 func choose(p *playback) {
-	old := p.leader
-	p.narrate(text("%s leads, so it finished phase 1 long ago. To see both phases, we make it give up, and watch its "+
-		"successor.",
+	successor := p.followers[0]
+	p.narrate(text("%s leads, so it finished phase 1 long ago. To see both phases, we make it give up, and let only "+
+		"%s campaign.",
 		"%s lidera, portanto terminou a fase 1 faz tempo. Para ver as duas fases, vamos fazê-lo desistir e "+
-			"observar o sucessor.", old))
+			"deixar só %s se candidatar.", p.leader, successor))
 	p.quiz(text("A proposer that wants to lead asks the %d acceptors for promises. How many does it need?",
 		"Um proposer que quer liderar pede promessas aos %d acceptors. De quantas precisa?", len(p.acceptors)), 1,
 		text("One", "Uma"), text("A majority", "Da maioria"), text("All of them", "De todas"))
 
 	p.resetEvents()
-	p.hold(old)
+	p.hold(append(except(p.followers, successor), p.leader)...) // two free proposers could be elected in turn
 	elected := p.awaitEvent("another proposer was elected", func() events { return p.seen.ofKind("elected") })
 	promises := func() events { return p.seen.ofKind("promise").ofBallot(elected.Ballot).atNodes(p.acceptors...) }
 	p.await("a quorum promised", func() bool { return len(promises().nodes()) >= p.quorum() })
