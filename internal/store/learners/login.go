@@ -31,13 +31,18 @@ func (c *Client) Login(ctx context.Context, proof store.Credentials, ttl time.Du
 		timeout = min(passwordTimeouts*timeout, serve.MaxTimeout)
 	}
 	var login api.Login
+	isAbandoned := false
 	err := c.ask(ctx, askOptions{timeout: timeout}, func(at attempt) error {
 		response, err := c.fetchOne(ctx, at, r)
 		if err != nil {
+			isAbandoned = ctx.Err() != nil && isTimeout(err)
 			return err
 		}
 		return json.Unmarshal(response.Body, &login)
 	})
+	if isAbandoned && serve.CodeOf(err) == serve.Behind { // only an earlier learner was behind: see store.MayBeAGuess
+		err = serve.NewError(serve.NoLearner, "no learner has checked the login in time", "try again")
+	}
 	if err != nil || !login.Enabled {
 		return store.Login{}, err
 	}
