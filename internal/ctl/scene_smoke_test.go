@@ -12,6 +12,7 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"time"
 
 	"paxos/client"
 	"paxos/internal/cluster/local"
@@ -115,6 +116,21 @@ func checkElectedWithoutRival(t *testing.T, step scene.Step) {
 			t.Errorf("%s was elected while %s was free to campaign", step.Events[i].Node, n.ID)
 		}
 	}
+}
+
+func TestChooseSceneSkipsProposersThatTheUserHolds(t *testing.T) {
+	t.Parallel()
+	sb := newSandbox(t)
+	sb.startCluster()
+	cluster, err := sb.cluster()
+	testutil.Must(t, err)
+	c, proposers := sb.connect(), cluster.NodesWithRole(paxos.ProposerRole)
+	testutil.Must(t, c.Hold(t.Context(), proposers[0].Address, time.Minute))
+	sb.runLine(ExitOK, "scene choose", "The end")
+	testutil.Must(t, c.Hold(t.Context(), proposers[0].Address, time.Minute),
+		c.Hold(t.Context(), proposers[1].Address, time.Minute))
+	sb.runLine(ExitError, "scene choose", "DELETE /hold")
+	sb.runLine(ExitOK, "local down")
 }
 
 func TestDuelSceneRejectsBothProposersUntilBackoff(t *testing.T) {

@@ -1,5 +1,11 @@
 package scene
 
+import (
+	"slices"
+
+	"paxos/paxos"
+)
+
 // A scene is a scripted demonstration on a real cluster. In its script, p.narrate shows the viewer a sentence with the
 // events that prove it, and p.quiz asks a question. p.seen holds the protocol events since the last p.resetEvents.
 // Each text is given in English and in Portuguese.
@@ -17,7 +23,14 @@ var chooseScene = &Scene{
 
 // choose is the script of chooseScene. It forces an election to show phase 1, and then writes two values.
 func choose(p *playback) {
-	successor := p.followers[0]
+	free := slices.DeleteFunc(slices.Clone(p.followers), func(id paxos.NodeID) bool {
+		state, _ := p.state(id)
+		return state.Held > 0
+	})
+	if p.check(len(free) > 0, "no other proposer may lead; send one of them DELETE /hold"); p.err != nil {
+		return
+	}
+	successor := free[0]
 	p.narrate(text("%s leads, so it finished phase 1 long ago. To see both phases, we make it give up, and let only "+
 		"%s campaign.",
 		"%s lidera, portanto terminou a fase 1 faz tempo. Para ver as duas fases, vamos fazê-lo desistir e "+
