@@ -136,9 +136,9 @@ const catchUpLimit = 250 * time.Millisecond
 
 // Login implements Authority. A stale state is enough to accept a caller, because each command and read is checked
 // again. Before Login refuses a caller, or reports that no users are needed, it tries to read the newest users. If that
-// read shows that this learner lags, Login reports the lag instead of a refusal that may be wrong. If the read fails for
-// another reason, or finds the same users, the first answer stands. The exception is a refusal because the learner was
-// behind, which is always checked again.
+// read shows that this learner lags, Login reports the lag instead of a refusal that may be wrong. If the read fails
+// for another reason, or finds the same users, the first answer stands. The exception is a refusal because the learner
+// was behind, which is always checked again.
 func (r *Reader) Login(ctx context.Context, c Credentials, ttl time.Duration) (Login, error) {
 	users, err := r.Users(ctx)
 	if err != nil {
