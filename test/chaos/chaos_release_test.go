@@ -19,7 +19,9 @@ func TestMachinesAreLinearizableThroughFaults(t *testing.T) {
 func TestOperatorMistakesLeakNoDataBetweenClusters(t *testing.T) {
 	for name, machines := range map[string]bool{"nodes": false, "machines": true} {
 		t.Run(name, func(t *testing.T) {
-			t.Parallel()
+			if !raced.On { // each run has two clusters, and two cores cannot serve four under the detector
+				t.Parallel()
+			}
 			o := Options{Operations: 2_000, Phase: 2 * time.Second, Machines: machines,
 				Mistakes: true, Faults: Mistakes}
 			if testutil.Long() {
