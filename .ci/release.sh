@@ -147,7 +147,7 @@ part_govulncheck() {
 # The second lane starts real processes, and mostly waits for them.
 
 # These tests are in further parts, because they take long and need the host to themselves.
-measuring='^TestOverload$|ADeletedNamespace|WithALargeState|ForEveryDataShape|DiskAndMemoryStayBounded'
+measuring='^TestOverload$|TenantIsNotHurt|ADeletedNamespace|WithALargeState|ForEveryDataShape|DiskAndMemoryStayBounded'
 
 beside releases
 part_releases() {
