@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"paxos/client"
+	"paxos/internal/base/raced"
 	"paxos/paxos"
 	"paxos/test/support/harness"
 	"paxos/test/support/users"
@@ -89,7 +90,11 @@ func TestRevokedRightStopsAThousandWriters(t *testing.T) {
 	t.Cleanup(writers.Wait)
 	var started atomic.Int64
 	ctx, root, results := harness.Context(t), c.operator(), map[string]*writerResult{}
-	for i := range 1000 {
+	count := 1000
+	if raced.On { // under the detector, two cores cannot answer a thousand within their timeouts
+		count = 200
+	}
+	for i := range count {
 		key, w := fmt.Sprint("taken/", i), &writerResult{}
 		results[key] = w
 		writers.Go(func() {
