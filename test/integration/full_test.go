@@ -22,12 +22,16 @@ func TestFullDiskAcceptsWritesAfterDeletesAndCompaction(t *testing.T) {
 	value := strings.Repeat("v", size)
 	put := func(key string) int { return c.Call(http.MethodPut, "client1", "/kv/"+key, value) }
 	for round := range 2 {
-		full := false
+		full, unknown := false, 0
 		for n := 0; n < 20*limit/size && !full; n++ {
 			switch code := put("a"); code {
 			case http.StatusOK:
 			case http.StatusInsufficientStorage:
 				full = true
+			case http.StatusGatewayTimeout: // a refused put is sent again, and may be on its way when its time ends
+				if unknown++; unknown > 2 {
+					t.Fatalf("round %d, put %d: the third put with an unknown outcome", round, n)
+				}
 			default:
 				t.Fatalf("round %d, put %d: status %d", round, n, code)
 			}
