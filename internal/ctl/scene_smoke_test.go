@@ -124,11 +124,19 @@ func TestChooseSceneSkipsProposersThatTheUserHolds(t *testing.T) {
 	sb.startCluster()
 	cluster, err := sb.cluster()
 	testutil.Must(t, err)
-	c, proposers := sb.connect(), cluster.NodesWithRole(paxos.ProposerRole)
-	testutil.Must(t, c.Hold(t.Context(), proposers[0].Address, time.Minute))
+	c := sb.connect()
+	holdFollowers := func(count int) { // holding the leader would start an election beside the scene
+		for _, n := range cluster.NodesWithRole(paxos.ProposerRole) {
+			health, err := c.Health(t.Context(), n.Address)
+			if testutil.Must(t, err); count > 0 && health.Leader != n.ID {
+				testutil.Must(t, c.Hold(t.Context(), n.Address, time.Minute))
+				count--
+			}
+		}
+	}
+	holdFollowers(1)
 	sb.runLine(ExitOK, "scene choose", "The end")
-	testutil.Must(t, c.Hold(t.Context(), proposers[0].Address, time.Minute),
-		c.Hold(t.Context(), proposers[1].Address, time.Minute))
+	holdFollowers(2)
 	sb.runLine(ExitError, "scene choose", "DELETE /hold")
 	sb.runLine(ExitOK, "local down")
 }
