@@ -58,7 +58,7 @@ func (w *World) newShelf(h *host) snapshot.Shelf {
 	}
 	return packs.New(packs.Options{FS: h.disk, Dir: dir, ID: w.randomID(), PackBytes: w.scenario.Packs.Bytes,
 		Warn: func(err error) {
-			if w.counts.DamagedPacks++; !h.diskLost {
+			if w.counts.DamagedPacks++; !h.mayHaveDamagedPack() {
 				w.object("snapshot", h.id, 0, "nothing was done to its disk, and a pack is damaged: %v", err)
 			}
 		},
@@ -73,7 +73,11 @@ func (s *Scenario) spareBytes() paxos.Number {
 	return s.Packs.Spare
 }
 
-// copiesFor yields the other running learners' copies of the value that head describes.
+// mayHaveDamagedPack reports whether a fault explains damage in h's packs.
+func (h *host) mayHaveDamagedPack() bool { return h.diskLost || h.lackedCopy }
+
+// copiesFor yields the other running learners' copies of the value that head describes. If the asker takes none of
+// them, and a fault has hit a learner's disk, the asker may keep a pack from that disk with a hole in it.
 func (w *World) copiesFor(asker *host, head kv.Head) iter.Seq[string] {
 	return func(yield func(string) bool) {
 		w.counts.DamagedValues++
@@ -85,6 +89,7 @@ func (w *World) copiesFor(asker *host, head kv.Head) iter.Seq[string] {
 				}
 			}
 		}
+		asker.lackedCopy = asker.lackedCopy || w.membership.learnerLost
 	}
 }
 
@@ -99,13 +104,13 @@ func (w *World) runOrFail(p *process, work func() error) bool {
 
 // isDamagedPack reports whether err is about damage that a fault has done to a learner with packs.
 func (w *World) isDamagedPack(h *host, err error) bool {
-	return w.scenario.Packs != nil && h.role == paxos.LearnerRole && h.diskLost &&
+	return w.scenario.Packs != nil && h.role == paxos.LearnerRole && h.mayHaveDamagedPack() &&
 		(errors.As(err, new(*snapshot.DamageError)) || errors.Is(err, paxos.ErrMissingValue))
 }
 
 // readsAllValues reports whether a learner can read or repair all of its values.
 func (w *World) readsAllValues(p *process) bool {
-	if w.scenario.Packs == nil || !p.host.diskLost {
+	if w.scenario.Packs == nil || !p.host.mayHaveDamagedPack() {
 		return true
 	}
 	_, err := p.machine.Machine.Freeze().WriteTo(io.Discard)
