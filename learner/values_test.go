@@ -108,3 +108,38 @@ func TestLearnerAwaitsTheFirstVotesBeforeItAsksForAFinish(t *testing.T) {
 		t.Error("the learner asks for no Finish, although the acceptors do not answer")
 	}
 }
+
+func TestLearnerAsksALaterVoterForAValueWhoseFirstVotersRestarted(t *testing.T) {
+	f := newFixture(t)
+	first, later := vote(1, ballot(1), "s1"), vote(1, ballot(2), "s1")
+	f.learn("a1", withoutValue(first))
+	f.learn("a2", withoutValue(first))
+	for _, disk := range stores[:2] {
+		f.deliver("", paxos.Remembered{Disk: disk, Life: currentLife})
+	}
+	f.learn("a3", withoutValue(later))
+	f.tick(1)
+	f.wantValuesFrom("a3")
+	f.deliver("a3", paxos.Voted{Store: stores[2].Store, First: 1, Votes: []paxos.Vote{later}})
+	f.wantApplied("1:s1")
+}
+
+func TestLearnerAsksANewMemberForAValueThatTheOldMembersChose(t *testing.T) {
+	link := paxos.Link{Losses: 1, Patience: finishTicks, Calm: 1000}
+	m := newMemberFixture(t, begunConfig, 9, func(c *learner.Config) {
+		c.PullTicks, c.Links = pullTicks, func(paxos.NodeID) paxos.Link { return link }
+	})
+	learn := func(name rune, config paxos.Number) {
+		v := withoutValue(vote(10, paxos.Ballot{Config: config, Number: 1}, "x"))
+		m.deliver(diskOf(name).Acceptor, paxos.Learn{Store: diskOf(name).Store, Votes: []paxos.Vote{v}})
+	}
+	learn('2', 0)
+	learn('3', 0)
+	m.deliver("l3", paxos.Configured{Configuration: completeConfig})
+	m.wantValuesFrom("a2")
+	learn('4', 1)
+	link.Losses++ // a2 has left, and does not answer
+	m.tick(pullTicks)
+	m.deliver("l3", paxos.Chosen{First: 10, Watermark: 12, Floor: 12})
+	m.wantValuesFrom("l3", "a4")
+}

@@ -13,6 +13,7 @@ var savedScenarios = map[string]string{
 	"late-page-of-an-election":      "finish-believes-late-pages",
 	"learner-that-is-passed-over":   "finish-request-dropped",
 	"old-volume-answers-first":      "old-volume-still-counted",
+	"first-voters-restarted":        "value-asked-of-first-quorum",
 }
 
 // To shrink is to find a seed with which the simulator fails, and then the smallest scenario that still fails. The fake
