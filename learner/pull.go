@@ -54,6 +54,12 @@ func (l *Learner) awaitsPage() bool {
 	return l.catchUp.awaitsPage(l.isLearner(l.catchUp.page.To), l.tick)
 }
 
+// awaitsFirstPage reports whether a page is expected, and no learner was asked twice since the last slot was applied.
+// Later pulls do not count, because one of them may be open whenever a Finish is due.
+func (l *Learner) awaitsFirstPage() bool {
+	return l.awaitsPage() && l.catchUp.attempts <= pullsToAskAll*len(l.otherLearners())
+}
+
 // isFetching reports whether the next slot is on its way: in a snapshot, in a page, or with a vote. It is also true
 // while the learner waits for a snapshot to be saved, because it could not apply more slots then.
 func (l *Learner) isFetching() bool {
@@ -88,7 +94,7 @@ func (l *Learner) requestFinish() {
 		return
 	}
 	m := paxos.Finish{First: l.next, Next: l.highestSeen + 1}
-	if c := &l.catchUp; c.behindTicks < l.cfg.FinishTicks || !c.hasAskedAll() || l.awaitsPage() ||
+	if c := &l.catchUp; c.behindTicks < l.cfg.FinishTicks || !c.hasAskedAll() || l.awaitsFirstPage() ||
 		c.awaitsFirstVotes(l.known.Configuration.ListedAcceptors(), l.tick) {
 		m.First = m.Next
 	}

@@ -1,7 +1,6 @@
 package learner
 
 import (
-	"cmp"
 	"maps"
 
 	"paxos/paxos"
@@ -87,26 +86,26 @@ func (s *sources) isUnderWay(slot paxos.Slot, c *paxos.Configuration, ticks int)
 	return thin && waits
 }
 
-// holdersOfChosen returns the disks that have voted for a slot's chosen value, under any ballot. The quorum that chose
-// the value is not enough: its votes may have been withdrawn, or its disks may have left, and a later ballot has then
-// replaced the votes on all other disks.
-func holdersOfChosen(t *Tally) paxos.Voters {
-	holders := paxos.Voters{}
+// votersForChosen returns the disks that have voted for a slot's chosen value, under any ballot. The quorum that chose
+// the value is not enough: its votes may have been withdrawn, and the acceptors may since have voted for the value
+// under a later ballot.
+func votersForChosen(t *Tally) paxos.Voters {
+	all := paxos.Voters{}
 	for p, voters := range t.votes {
 		if p.digest == t.chosen.digest {
-			maps.Copy(holders, voters)
+			maps.Copy(all, voters)
 		}
 	}
-	return holders
+	return all
 }
 
-// choose returns the acceptor to ask for a slot's value, or "". It picks from the listed disks that hold the value. It
-// starts with the acceptor on this machine, and moves to the next acceptor after each failed request.
-func (s *sources) choose(slot paxos.Slot, holders paxos.Voters, c *paxos.Configuration) paxos.NodeID {
+// choose returns the acceptor to ask for a slot's value, or "". It picks from the acceptors that have voted for the
+// value. It starts with the acceptor on this machine, and moves to the next acceptor after each failed request.
+func (s *sources) choose(slot paxos.Slot, voted paxos.Voters, voters *paxos.Configuration) paxos.NodeID {
 	var ids []paxos.NodeID
 	first := 0
-	for _, disk := range c.ListedDisks() {
-		if holders[disk] {
+	for _, disk := range voters.Disks {
+		if voted[disk] {
 			if disk.Acceptor == s.neighbour {
 				first = len(ids)
 			}
@@ -142,11 +141,11 @@ func (l *Learner) requestValue(mayWait bool) {
 	if t == nil || l.sources.requestedSlot == l.next {
 		return
 	}
-	if _, have := t.Chosen(); have {
+	voters := l.known.Configuration.Of(t.chosen.ballot.Config)
+	if _, have := t.Chosen(); have || voters == nil { // without voters, pull will get it from another learner
 		return
 	}
-	c := l.known.Configuration
-	s := l.sources.senderState(l.sources.senderOf(l.next, cmp.Or(c.Of(t.chosen.ballot.Config), c)))
+	s := l.sources.senderState(l.sources.senderOf(l.next, voters))
 	// The sender's value may still come if its vote for this slot has not arrived. A requested page, or a slow link,
 	// may also be bringing the value.
 	if mayWait && s.penalty == 0 && s.highest < l.next || l.awaitsPage() || l.awaitsValue() {
@@ -155,7 +154,7 @@ func (l *Learner) requestValue(mayWait bool) {
 	if !mayWait {
 		s.penalty = slowPenalty
 	}
-	if source := l.sources.choose(l.next, holdersOfChosen(t), c); source != "" {
+	if source := l.sources.choose(l.next, votersForChosen(t), voters); source != "" {
 		l.requestPage(source)
 	}
 }

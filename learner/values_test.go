@@ -124,22 +124,20 @@ func TestLearnerAsksALaterVoterForAValueWhoseFirstVotersRestarted(t *testing.T) 
 	f.wantApplied("1:s1")
 }
 
-func TestLearnerAsksANewMemberForAValueThatTheOldMembersChose(t *testing.T) {
-	link := paxos.Link{Losses: 1, Patience: finishTicks, Calm: 1000}
-	m := newMemberFixture(t, begunConfig, 9, func(c *learner.Config) {
-		c.PullTicks, c.Links = pullTicks, func(paxos.NodeID) paxos.Link { return link }
+// As in the product, each tick at which a Finish is due also has a pull.
+func TestLearnerAsksForAFinishWhileOtherLearnersLackTheSlot(t *testing.T) {
+	f := newFixtureWith(t, &machine{}, func(c *learner.Config) {
+		c.FinishTicks = 5 * pullTicks
+		c.Links = func(paxos.NodeID) paxos.Link { return paxos.Link{Losses: 1, Patience: finishTicks, Calm: 1000} }
 	})
-	learn := func(name rune, config paxos.Number) {
-		v := withoutValue(vote(10, paxos.Ballot{Config: config, Number: 1}, "x"))
-		m.deliver(diskOf(name).Acceptor, paxos.Learn{Store: diskOf(name).Store, Votes: []paxos.Vote{v}})
+	one := withoutValue(vote(1, ballot(1), "s1")) // the other voter, a1, is down
+	for range 10 {
+		f.tick(pullTicks)
+		f.deliver("l2", paxos.Chosen{First: 1, Watermark: 3, Floor: 3})
+		f.deliver("a2", paxos.Voted{Store: stores[1].Store, First: 1, Votes: []paxos.Vote{one}})
+		f.deliver("a3", paxos.Voted{Store: stores[2].Store, First: 1})
 	}
-	learn('2', 0)
-	learn('3', 0)
-	m.deliver("l3", paxos.Configured{Configuration: completeConfig})
-	m.wantValuesFrom("a2")
-	learn('4', 1)
-	link.Losses++ // a2 has left, and does not answer
-	m.tick(pullTicks)
-	m.deliver("l3", paxos.Chosen{First: 10, Watermark: 12, Floor: 12})
-	m.wantValuesFrom("l3", "a4")
+	if sent := takeSent[paxos.Finish](f)["p1"]; !slices.Contains(sent, paxos.Finish{First: 1, Next: 3}) {
+		t.Errorf("the learner sent %+v, and no Finish of its missing slots", sent)
+	}
 }
