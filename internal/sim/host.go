@@ -247,8 +247,8 @@ func (w *World) startLearner(p *process) error {
 
 func (w *World) learnerConfig(p *process, found snapshot.Found) learner.Config {
 	return node.Connect(learner.Config{Node: p.host.id, Seeds: p.host.seeds,
-		PullTicks: 2, FollowTicks: w.scenario.probeTicks(), FinishTicks: 5, BeatTicks: 3, ReportTicks: 10,
-		ChoreTicks: 3, Links: w.linksOf(p.host),
+		PullTicks: 2, FollowTicks: w.scenario.probeTicks(), FinishTicks: cmp.Or(w.scenario.FinishTicks, 5),
+		BeatTicks: 3, ReportTicks: 10, ChoreTicks: 3, Links: w.linksOf(p.host),
 		TickMillis: tickMillis, PageBytes: w.scenario.PageBytes, LogBytes: w.scenario.LogBytes,
 		Store: p.learnerDisk.Store(), Kept: found.Kept, Question: paxos.Number(w.randomID() >> 1),
 		Lost: found.Lost, SpareBytes: w.scenario.spareBytes(),

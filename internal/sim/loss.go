@@ -22,6 +22,7 @@ func (w *World) faultDiskLoss(f *Fault, h *host) bool {
 		if !w.flipBit(h, f.Dice) {
 			return false
 		}
+		w.learnerFlipped = w.learnerFlipped || h.role == paxos.LearnerRole
 	case EmptyDisk:
 		w.kill(h)
 		h.disk = newDisk()

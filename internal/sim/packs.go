@@ -77,7 +77,7 @@ func (s *Scenario) spareBytes() paxos.Number {
 func (h *host) mayHaveDamagedPack() bool { return h.diskLost || h.lackedCopy }
 
 // copiesFor yields the other running learners' copies of the value that head describes. If the asker takes none of
-// them, and a fault has hit a learner's disk, the asker may keep a pack from that disk with a hole in it.
+// them, and a bit was flipped on a learner's disk, the asker may keep a pack from that disk with a hole in it.
 func (w *World) copiesFor(asker *host, head kv.Head) iter.Seq[string] {
 	return func(yield func(string) bool) {
 		w.counts.DamagedValues++
@@ -89,7 +89,7 @@ func (w *World) copiesFor(asker *host, head kv.Head) iter.Seq[string] {
 				}
 			}
 		}
-		asker.lackedCopy = asker.lackedCopy || w.membership.learnerLost
+		asker.lackedCopy = asker.lackedCopy || w.learnerFlipped
 	}
 }
 

@@ -33,6 +33,9 @@ type Scenario struct {
 	SegmentBytes   int64  `json:"segment_bytes"`
 	ChunkBytes     int    `json:"chunk_bytes"` // of snapshots
 	LogBytes       int    `json:"log_bytes"`   // of the log that learners keep for others
+	// FinishTicks is the interval of a learner's Finish messages; 0 stands for 5. An even one falls on the learner's
+	// pulls, as in the product.
+	FinishTicks int `json:"finish_ticks,omitempty"`
 	// InterimTicks is how long a learner leaves an applied slot unsaved. 0 stands for a time that is longer than the
 	// run.
 	InterimTicks int `json:"interim_ticks,omitempty"`
@@ -199,7 +202,7 @@ func Parse(text []byte) (s Scenario, err error) {
 		return s, fmt.Errorf("this is not a scenario: %w", err)
 	}
 	least := min(s.Acceptors, s.Proposers, s.Learners, s.Clients, s.Users, s.ElectionTicks, s.HeartbeatTicks, s.Window, s.Batch, s.PageBytes, s.ChunkBytes, s.LogBytes)
-	if least < 1 || s.Network.Bandwidth < 1 || s.UpgradeAt < 0 ||
+	if least < 1 || s.Network.Bandwidth < 1 || s.UpgradeAt < 0 || s.FinishTicks < 0 ||
 		s.Network.Most < s.Network.Least || s.SyncMost < s.SyncLeast || s.Think < 1 || s.Safety < 1 {
 		return s, errors.New("this is not a scenario: every kind of node, and every time and size, must be positive")
 	}

@@ -67,6 +67,7 @@ func (v variant) draw(seed uint64) Scenario {
 		s.drawPacks()
 	}
 	s.InterimTicks = oneOf(rand.New(rand.NewPCG(seed, 0x171e)), 0, 0, 5, 40)
+	s.FinishTicks = oneOf(rand.New(rand.NewPCG(seed, 0xf1415)), 0, 0, 4)
 	s.Quotas = rand.New(rand.NewPCG(seed, 0x9407a)).IntN(6) == 0
 	if v.hasUpgrade {
 		s.UpgradeAt = s.Safety/4 + rand.New(rand.NewPCG(seed, 0x4a15e)).Int64N(s.Safety/2)

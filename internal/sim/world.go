@@ -26,6 +26,8 @@ type World struct {
 	served     [2]bool // whether a write, and a read, have succeeded since healedAt
 	allHealed  bool    // the second phase is over too
 
+	learnerFlipped bool // a fault has flipped a bit on a learner's disk
+
 	packets     []packet
 	hints       []closedPortHint
 	freePackets []int32 // unused indexes of packets
