@@ -23,6 +23,7 @@ type catchUp struct {
 	stalledTicks int  // ticks since the last slot was applied
 	behindTicks  int  // ticks in that time during which the next slot was known to exist
 	attempts     int  // pulls since the last slot was applied
+	behindPulls  int  // those of them that were made while the next slot was known to exist
 	answered     bool // a requested page has arrived since the last slot was applied
 
 	pulls         map[paxos.NodeID]pageRequest // the page (batch of slots) requested from each node
@@ -39,7 +40,7 @@ type pageRequest struct {
 }
 
 func (c *catchUp) noteProgress() {
-	c.stalledTicks, c.behindTicks, c.attempts, c.answered = 0, 0, 0, false
+	c.stalledTicks, c.behindTicks, c.attempts, c.behindPulls, c.answered = 0, 0, 0, 0, false
 }
 
 // tick counts a tick. isBehind says that the next slot is known to exist.
@@ -69,6 +70,9 @@ func (c *catchUp) isDue(isBehind bool) bool {
 // nextSource returns the learner to pull from, or "" for the acceptors. The two alternate, so that neither a dead
 // learner nor a lost vote blocks progress.
 func (c *catchUp) nextSource(learners []paxos.NodeID) paxos.NodeID {
+	if c.behindTicks > 0 {
+		c.behindPulls++
+	}
 	if c.attempts++; len(learners) == 0 || c.attempts%2 == 0 {
 		return ""
 	}
@@ -85,10 +89,10 @@ func (c *catchUp) awaitsVotes(id paxos.NodeID, now int) bool {
 	return c.links.Expects(c.pulls[id].Request, now)
 }
 
-// awaitsFirstVotes reports whether the acceptors were asked only once since the last slot was applied, and an answer is
-// still to come. Later pulls do not count, because an acceptor that hangs always owes an answer.
+// awaitsFirstVotes reports whether the acceptors were asked only once for the missing slot, and an answer is still to
+// come. Later pulls do not count, because an acceptor that hangs always owes an answer.
 func (c *catchUp) awaitsFirstVotes(acceptors []paxos.NodeID, now int) bool {
-	return c.attempts == pullsToAskAll &&
+	return c.behindPulls == pullsToAskAll &&
 		slices.ContainsFunc(acceptors, func(id paxos.NodeID) bool { return c.awaitsVotes(id, now) })
 }
 

@@ -54,10 +54,10 @@ func (l *Learner) awaitsPage() bool {
 	return l.catchUp.awaitsPage(l.isLearner(l.catchUp.page.To), l.tick)
 }
 
-// awaitsFirstPage reports whether a page is expected, and no learner was asked twice since the last slot was applied.
-// Later pulls do not count, because one of them may be open whenever a Finish is due.
+// awaitsFirstPage reports whether a page is expected, and no learner was asked twice for the missing slot. Later pulls
+// do not count, because one of them may be open whenever a Finish is due.
 func (l *Learner) awaitsFirstPage() bool {
-	return l.awaitsPage() && l.catchUp.attempts <= pullsToAskAll*len(l.otherLearners())
+	return l.awaitsPage() && l.catchUp.behindPulls <= pullsToAskAll*len(l.otherLearners())
 }
 
 // isFetching reports whether the next slot is on its way: in a snapshot, in a page, or with a vote. It is also true
@@ -86,16 +86,16 @@ func (l *Learner) requestVotes(id paxos.NodeID, first paxos.Slot) {
 }
 
 // requestFinish asks the proposers to get a value chosen in every slot from l.next to l.highestSeen. To do so, the
-// leader sends values that are already chosen to all acceptors again, which is costly. So while pulls may still deliver
-// those values, requestFinish sends an empty range, which asks the proposers to fill only the unused slots below its
-// end.
+// leader sends values that are already chosen to all acceptors again, which is costly. So until the first pulls are
+// answered or overdue, requestFinish sends an empty range, which asks the proposers to fill only the unused slots below
+// its end.
 func (l *Learner) requestFinish() {
 	if l.isFetching() {
 		return
 	}
 	m := paxos.Finish{First: l.next, Next: l.highestSeen + 1}
-	if c := &l.catchUp; c.behindTicks < l.cfg.FinishTicks || !c.hasAskedAll() || l.awaitsFirstPage() ||
-		c.awaitsFirstVotes(l.known.Configuration.ListedAcceptors(), l.tick) {
+	if c := &l.catchUp; c.behindTicks < l.cfg.FinishTicks || c.behindPulls < pullsToAskAll ||
+		l.awaitsFirstPage() || c.awaitsFirstVotes(l.known.Configuration.ListedAcceptors(), l.tick) {
 		m.First = m.Next
 	}
 	l.sendAll(l.peers.Proposers, m)

@@ -141,3 +141,18 @@ func TestLearnerAsksForAFinishWhileOtherLearnersLackTheSlot(t *testing.T) {
 		t.Errorf("the learner sent %+v, and no Finish of its missing slots", sent)
 	}
 }
+
+func TestPullsOfAnIdleLearnerDoNotCountBeforeAFinish(t *testing.T) {
+	link := paxos.Link{Losses: 1, Patience: finishTicks, Calm: 1000}
+	f := newFixtureWithLinks(t, &link)
+	f.tick(9 * finishTicks)
+	link.Calm = 0
+	f.learn("a1", withoutValue(vote(2, ballot(1), "s2")))
+	f.tick(2*finishTicks - 1) // it waits for the value on the thin link, and does not pull
+	link.Calm = 1000
+	f.tick(1)
+	want := []paxos.Finish{{First: 3, Next: 3}}
+	if sent := takeSent[paxos.Finish](f)["p1"]; !slices.Equal(sent, want) {
+		t.Errorf("the learner sent %+v before it had pulled, want %+v", sent, want)
+	}
+}
