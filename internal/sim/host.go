@@ -37,7 +37,7 @@ type host struct {
 	wasListed      bool           // a learner that a configuration has listed since its disk was new
 	doomed         bool           // a fault may destroy its disk; used only if the members never change
 	diskLost       bool           // a fault has destroyed or damaged its disk
-	lackedCopy     bool           // a learner that got a value from a damaged disk, while no learner had a copy
+	lackedCopy     bool           // a learner that found no copy of a damaged value, after World.learnerFlipped
 	core           bool           // belongs to the core: the hosts that are repaired first (see World.heal)
 	wasMember      bool           // its disk has had the standing Member
 	downFaults     int            // number of active faults that keep it from running

@@ -16,6 +16,6 @@
 // -overlay uses in their place, so the product's files never contain a planted bug.
 //
 // Every mutant runs the same swarm of simulations: the seeds that the program without a bug passes. A mutant that
-// survives shows that a checker is missing. If no simulation can see the bug, the line "# Test: ./PACKAGE TestName" in
+// survives shows that a checker is missing. If the swarm cannot see the bug, the line "# Test: ./PACKAGE TestName" in
 // the head names the test that must fail.
 package mutants
