@@ -155,7 +155,7 @@ func TestStuckLoopIsReportedOnEveryRoute(t *testing.T) {
 		for _, route := range n.routes {
 			switch route.Path {
 			case "/livez", "/metrics", "/gossip/nodes", "/gossip", "/openapi.yaml", "/configured", "/retire",
-				"/lower-tls", "/repair":
+				"/lower-tls", "/repair", "/slow":
 				continue // these do not use the loop, or refuse before they reach it
 			}
 			if route.Method == http.MethodHead || strings.HasPrefix(route.Path, "/ui") {
@@ -170,6 +170,7 @@ func TestStuckLoopIsReportedOnEveryRoute(t *testing.T) {
 				"/accept": `{"proposals":[{"slot":"1"}]}`, "/kv/k": `{"increment":"1"}`,
 				"/kv":       `{"commands":[{"value":"x"}]}`,
 				"/quotas/k": `{"bytes":"1024"}`,
+				"/archive":  `{"place":"p","next":"1"}`,
 				"/revision": `{"above":"1","prefixes_base64":["eg=="]}`,
 				"/lease":    `{"ttl":"10s"}`, "/compact": `{"revision":"1"}`, "/auth/users/x": `{"no_password":true}`,
 				"/query": queryForK, "/services": `{"name":"web","lease":"00000000000000ab"}`,
