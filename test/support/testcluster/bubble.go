@@ -72,6 +72,7 @@ func inBubble(t *testing.T, secure bool, test func(*bubble)) {
 		}
 		b.HTTP = &http.Client{Transport: &http.Transport{DialContext: b.Dial, TLSClientConfig: b.tls,
 			DisableKeepAlives: true}}
+		t.TempDir() // the first call arranges the removal of all such directories, which must follow the processes' end
 		t.Cleanup(func() { b.end(user) })
 		test(b)
 	})
