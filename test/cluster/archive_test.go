@@ -67,6 +67,7 @@ func TestArchiveKeepsHistoriesAndClustersApart(t *testing.T) {
 	runWithDriver(t, threeMachines(), func(t *testing.T, c *driver) {
 		location := t.TempDir()
 		c.startBackupFollower(location)
+		c.awaitArchive(3 * archiveDelay) // so that the writes go into segments: a base alone shows no revision
 		c.putNumbered(0, 2)
 		c.stop()
 		copies := make([]func(), len(c.cluster.Hosts))
