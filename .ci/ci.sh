@@ -62,7 +62,7 @@ part searches 1800
 part_searches() {
   builds ./test/cmd/sim
   building step go build -o "$tmp/" ./test/cmd/sim
-  step "$tmp/sim" -seeds 1200 # every mutant that the simulator finds, it finds within these
+  step "$tmp/sim" -seeds 1200 # these find nearly all mutants that the simulator finds
 }
 
 # The packages with most goroutines, and whole clusters that cover all front ends and replica.
