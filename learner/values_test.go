@@ -156,3 +156,16 @@ func TestPullsOfAnIdleLearnerDoNotCountBeforeAFinish(t *testing.T) {
 		t.Errorf("the learner sent %+v before it had pulled, want %+v", sent, want)
 	}
 }
+
+func TestLearnerAwaitsTheFirstVotesAfterAnIdleTime(t *testing.T) {
+	f := newFixtureWithLinks(t, &paxos.Link{Losses: 1, Patience: finishTicks, Calm: 1000})
+	f.tick(6 * finishTicks) // four idle pulls
+	f.learn("a1", withoutValue(vote(2, ballot(1), "s2")))
+	f.tick(finishTicks - 1)
+	f.deliver("l2", paxos.Chosen{First: 1, Watermark: 3, Floor: 3}) // the learner now asks the acceptors
+	f.tick(1)
+	want := []paxos.Finish{{First: 3, Next: 3}}
+	if sent := takeSent[paxos.Finish](f)["p1"]; !slices.Equal(sent, want) {
+		t.Errorf("the learner sent %+v one tick after it had asked for the votes, want %+v", sent, want)
+	}
+}
