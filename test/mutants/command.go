@@ -60,8 +60,8 @@ func Run(ctx context.Context, args []string, stdout, stderr io.Writer) int {
 		"look for a seed that shows the one mutant of -only, and print the smallest scenario that still does")
 	flags.StringVar(&o.plantDir, "plant", "",
 		"write the overlay of the one mutant of -only into this directory, and end")
-	// On two cores, three minutes are about 7,000 seeds. The hardest mutant needs about 1,200.
-	flags.DurationVar(&o.swarm.For, "for", 3*time.Minute,
+	// On two cores, five minutes are 3,000 to 5,000 seeds. The hardest mutant needs about 2,200.
+	flags.DurationVar(&o.swarm.For, "for", 5*time.Minute,
 		"how long a program is judged, by this host's clock; at most 1h")
 	flags.Uint64Var(&o.swarm.First, "seed", 1, "the first seed of the swarm")
 	flags.Int64Var(&o.swarm.Seeds, "seeds", 0, "how many seeds; 0: as many as the program without a bug passes in -for")
