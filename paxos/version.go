@@ -40,11 +40,13 @@ const (
 	UndoVersion Number = 7
 	// QuotaVersion adds kv.Quota, and gives idempotency keys and leases to the users who made them.
 	QuotaVersion Number = 7
+	// CredentialsVersion lets a single token or certificate be ended, and a user keep an old password for a while.
+	CredentialsVersion Number = 8
 	// OldestVersion is the version of the previous release. A node talks only to nodes that can read this version, and
 	// a cluster below it accepts no new data until it is raised. Stored data of every lower version still opens.
-	OldestVersion Number = 6
+	OldestVersion Number = 7
 	// Reads is the newest version that this program can read. It is also the number of this release.
-	Reads Number = 7
+	Reads Number = 8
 )
 
 // NewerError reports data that a newer release wrote. The data is not damaged.

@@ -20,7 +20,7 @@ type Release struct {
 
 // All lists the releases that today's nodes must work with: only the last one. .ci/ci.sh reads its commit here.
 var All = []Release{
-	{Commit: "caf089ff", Version: 6},
+	{Commit: "06fb69a0", Version: 7},
 }
 
 // Last returns the last release.
