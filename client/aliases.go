@@ -87,6 +87,7 @@ type (
 	UsageReport   = api.UsageReport
 	User          = api.User
 	Users         = api.Users
+	Logout        = api.Logout
 	UsersChanged  = api.UsersChanged
 	Value         = api.Value
 	Written       = api.Written

@@ -29,6 +29,7 @@ type writeOptions struct {
 	hasLease     bool // WithLease was given
 	keepLease    bool
 	ttl          *time.Duration
+	keepOld      *time.Duration
 	wantPrev     bool
 	match        matchKind
 	modRevision  uint64 // for matchRevision
@@ -153,6 +154,9 @@ func (w *writeOptions) addTo(req *request) {
 	}
 	if w.ttl != nil {
 		req.query.Set("ttl", w.ttl.String())
+	}
+	if w.keepOld != nil {
+		req.query.Set("keep_old", w.keepOld.String())
 	}
 	if w.wantPrev {
 		req.query.Set("prev", "")

@@ -2,6 +2,8 @@ package client
 
 import (
 	"context"
+	"crypto/x509"
+	"errors"
 	"net/http"
 	"net/url"
 	"time"
@@ -16,6 +18,25 @@ func (c *Client) Login(ctx context.Context, ttl time.Duration) (l Login, err err
 	}
 	req := request{method: http.MethodPost, path: "/auth/login", query: query, idempotent: true, acceptsTimeout: true}
 	return l, c.retry(ctx, req, &l)
+}
+
+// Logout ends the Client's token (see [WithToken]) in the whole cluster, with the watches that use it. A token that
+// has ended already is not an error. After an error, the token may still be valid.
+func (c *Client) Logout(ctx context.Context) (l Logout, err error) {
+	req := request{method: http.MethodPost, path: "/auth/logout", idempotent: true, acceptsTimeout: true}
+	err = c.retry(ctx, req, &l)
+	if p, ok := errors.AsType[*Problem](err); ok && p.Status == http.StatusUnauthorized {
+		return l, nil
+	}
+	return l, err
+}
+
+// RevokeCertificate ends a user's certificate, every other certificate for the same key, and the tokens that were
+// issued for them. It returns [ErrBadRequest] for the certificate of an operator or a node.
+func (c *Client) RevokeCertificate(ctx context.Context, certificate *x509.Certificate,
+	opts ...WriteOption) (r UsersChanged, err error) {
+	body := map[string][]byte{"certificate": certificate.Raw}
+	return r, c.sendJSON(ctx, http.MethodPost, "/auth/revoke", body, opts, &r)
 }
 
 // Auth reports whether authentication is enabled, and who the caller is.
@@ -50,10 +71,18 @@ func (c *Client) AddUser(ctx context.Context, name, secret string, opts ...Write
 	return r, c.sendJSON(ctx, http.MethodPut, userPath(name), passwordBody(secret), opts, &r)
 }
 
-// SetPassword changes a user's password and invalidates the user's tokens.
+// SetPassword changes a user's password and invalidates the user's tokens. It needs the role root, or a Client that
+// logs in with that user's current password ([WithUser]). See also [KeepOldPassword].
 func (c *Client) SetPassword(ctx context.Context, name, secret string, opts ...WriteOption) (r UsersChanged,
 	err error) {
 	return r, c.sendJSON(ctx, http.MethodPut, userPath(name)+"/password", passwordBody(secret), opts, &r)
+}
+
+// KeepOldPassword makes [Client.SetPassword] keep the user's present password and tokens valid for a time of 1s to
+// 720h, so that programs can move to the new password without an outage. A SetPassword without this option ends them
+// earlier. While a user has two passwords, a SetPassword with it returns [ErrConflict].
+func KeepOldPassword(d time.Duration) WriteOption {
+	return writeOption(func(w *writeOptions) { w.keepOld = &d })
 }
 
 // DeleteUser deletes a user.

@@ -17,6 +17,16 @@ type Login struct {
 	Root    bool      `json:"root,omitempty"`
 	Token   string    `json:"token,omitempty"` // for WithToken, or a header Authorization: Bearer TOKEN
 	Expires time.Time `json:"expires,omitzero"`
+	// KeyID names the gossip key that has signed the token. The token ends when that key is removed.
+	KeyID paxos.Number `json:"key_id,omitzero"`
+	// OldPassword reports whether the password has been replaced, and is accepted only for a while.
+	OldPassword bool `json:"old_password,omitempty"`
+}
+
+// Logout is the result of Client.Logout.
+type Logout struct {
+	// All reports whether all tokens of the user have ended, because this one could not be ended by itself.
+	All bool `json:"all"`
 }
 
 // Auth says whether authentication is enabled, and who the caller is. Client.Auth returns it.

@@ -186,7 +186,7 @@ plugin kubectl paxos, and --kube is the default.`,
 			backup.Recover(env), inspect.Logs(env), inspect.Slow(env),
 			inspect.Audit(env), bench.Command(env), backup.Command(env)},
 		"security": {auth.Login(env), auth.Logout(env), auth.Command(env), auth.User(env), auth.Role(env),
-			auth.Quota(env), auth.Certs(&env.Printer), auth.LowerTLS(env)},
+			auth.Quota(env), auth.Certs(env), auth.LowerTLS(env)},
 	} {
 		for _, v := range commands {
 			v.GroupID = group

@@ -9,14 +9,22 @@ import (
 	"paxos/paxos"
 )
 
-// AppendAs appends a command with the identity of the user who sent it. The client service supplies that identity.
+// AppendAs appends a command with the identity of the user who sent it. The client service supplies that identity. An
+// identity with a Credential needs paxos.CredentialsVersion.
 func AppendAs(b []byte, identity Identity, body []byte) []byte {
+	op := len(b) + 1
 	b = codec.PutUint(codec.PutBytes(append(b, bodyVersion, opAs), identity.User), identity.Generation)
+	if identity.Credential != (Credential{}) {
+		b[op] = opAsCredential
+		b = identity.Credential.Append(b)
+	}
 	return append(b, body...)
 }
 
 // HasUser reports whether a command carries the identity of its user.
-func HasUser(body []byte) bool { return len(body) > 1 && body[0] == bodyVersion && body[1] == opAs }
+func HasUser(body []byte) bool {
+	return len(body) > 1 && body[0] == bodyVersion && (body[1] == opAs || body[1] == opAsCredential)
+}
 
 // withoutUser splits a body into the user's identity and the command. A malformed body is returned as it is, and then
 // fails to decode.
@@ -25,7 +33,10 @@ func withoutUser(body []byte) (identity Identity, command []byte) {
 		return Identity{}, body
 	}
 	r := codec.NewReader(body[2:])
-	identity = Identity{r.String("user"), r.Uint("generation")}
+	identity = Identity{User: r.String("user"), Generation: r.Uint("generation")}
+	if body[1] == opAsCredential {
+		identity.Credential = ReadCredential(&r)
+	}
 	rest := r.Rest()
 	if r.Failed() || identity.User == "" || HasUser(rest) {
 		return Identity{}, body
@@ -188,8 +199,12 @@ func (c caller) authorize(v *View, command any) *Failure {
 		return c.checkAccess(MayReadWrite, o.Queue.Span(o.Name))
 	case Proclaim:
 		return c.checkAccess(MayReadWrite, o.Queue.Span(o.Name))
-	case burn, Skip, Quota, RemoveQuota, userCommand: // a burn by name does not show who owns the burnt command
+	case burn, Skip, Quota, RemoveQuota: // a burn by name does not show who owns the burnt command
 		return NotRoot(c.name)
+	case userCommand:
+		if !concernsOnly(o, c.name) {
+			return NotRoot(c.name)
+		}
 	}
 	return nil
 }

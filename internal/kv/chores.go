@@ -36,9 +36,9 @@ func HistoryWithin(limit, others int) int {
 }
 
 // Chores returns the bodies of the maintenance commands that are due, which learners propose without a session. They
-// expire leases, close sessions that were unused for 24 h, and compact the history. now is an estimate of the log's
-// time, not below Time(). The commands are idempotent, so several learners may propose them. The call is cheap when
-// nothing is due.
+// expire leases and old passwords, close sessions that were unused for 24 h, and compact the history. now is an
+// estimate of the log's time, not below Time(). The commands are idempotent, so several learners may propose them. The
+// call is cheap when nothing is due.
 func (m *Machine) Chores(now paxos.LogTime, keep History) [][]byte {
 	var bodies [][]byte
 	if revision := m.compactable(keep); revision > m.compacted {
@@ -53,7 +53,7 @@ func (m *Machine) Chores(now paxos.LogTime, keep History) [][]byte {
 		bodies = append(bodies, Encode(Expire{l.id, l.renewal, l.due}))
 		return true
 	})
-	return m.log.AppendChores(bodies, now)
+	return m.log.AppendChores(m.users.appendChores(bodies, now), now)
 }
 
 // compactable returns the revision to compact to, or 0 if there is no need. It ignores keep.Bytes while the changes of

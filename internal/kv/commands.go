@@ -63,6 +63,14 @@ const (
 	// These operations need paxos.QuotaVersion.
 	opQuota       = 40
 	opRemoveQuota = 41
+
+	// These operations need paxos.CredentialsVersion.
+	opAsCredential      = 42 // like opAs, with Identity.Credential
+	opDeleteUserAt      = 43
+	opReplacePassword   = 44 // a ChangePassword with KeepOld or Proof
+	opEndOldPassword    = 45
+	opEndToken          = 46
+	opRevokeCertificate = 47
 )
 
 // ErrUnknownCommand is wrapped by the error for a command that this release cannot decode. A learner that finds such a

@@ -87,6 +87,10 @@ func describeUserCommand(command any) Description {
 		return Description{Verb: "user-delete", Subject: c.Name}
 	case ChangePassword:
 		return Description{Verb: "user-passwd", Subject: c.Name}
+	case EndToken:
+		return Description{Verb: "logout", Subject: c.User}
+	case RevokeCertificate:
+		return Description{Verb: "certificate-revoke", Subject: c.User}
 	case GrantRole:
 		return Description{Verb: "user-grant-role", Subject: fmt.Sprintf("%s/%s", c.User, c.Role)}
 	case RevokeRole:

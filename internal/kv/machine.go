@@ -128,7 +128,7 @@ func (o *operation) mayLoad() bool {
 // traits tells package rsm whether a command may be applied twice, and so needs no session, and which parts it has.
 func (o *operation) traits() rsm.Traits {
 	switch c := o.other.(type) {
-	case Expire, Limit, MoveValues:
+	case Expire, Limit, MoveValues, endOldPassword:
 		return rsm.Traits{Idempotent: true}
 	case Compact:
 		return rsm.Traits{Idempotent: c.Automatic}

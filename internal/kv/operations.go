@@ -289,6 +289,10 @@ const (
 	FailLockedOut = "locked-out"
 	FailVersion   = "old-version"    // the cluster's version is too low
 	FailUsers     = "too-many-users" // or roles, or permissions of a role
+
+	FailEndedTokens  = "too-many-ended-tokens"
+	FailNotRevocable = "not-revocable"
+	FailTwoPasswords = "two-passwords" // the user's old password is still kept
 )
 
 // Result is the state machine's answer to a command, in paxos.Outcome.Result.

@@ -77,17 +77,30 @@ func (v *loader) readEnd(in *rsm.RecordReader) error {
 	if err := v.log.ReadTable(in, &v.header); err != nil {
 		return err
 	}
-	if err := in.Each(v.roleRecords, v.readRole); err != nil {
-		return err
-	}
-	if err := in.Each(v.userRecords, v.readUser); err != nil {
-		return err
-	}
-	if err := in.Each(v.quotaRecords, v.readQuota); err != nil {
-		return err
+	for _, s := range v.lastSections() {
+		if err := in.Each(s.records, s.read); err != nil {
+			return err
+		}
 	}
 	v.recountQuotas()
 	return in.End()
+}
+
+// section is a run of records of one kind.
+type section struct {
+	records int
+	read    func(*codec.Reader)
+}
+
+// lastSections returns the sections that follow the records of package rsm, in their order.
+func (v *loader) lastSections() []section {
+	return []section{
+		{v.roleRecords, v.readRole},
+		{v.userRecords, v.readUser},
+		{v.revokedRecords, func(r *codec.Reader) { readTime(r, v.users.revoked) }},
+		{v.deletedRecords, func(r *codec.Reader) { readTime(r, v.users.deleted) }},
+		{v.quotaRecords, v.readQuota},
+	}
 }
 
 // ReadHeader reads only the beginning of a state or of a snapshot's root file (see WriteRoot). The result has no keys,
@@ -119,7 +132,7 @@ type loader struct {
 	header    rsm.Header
 	holeFlag  int // changeHole if holes are accepted, and otherwise 0
 	// How many records of each kind there are.
-	leaseRecords, changeRecords, roleRecords, userRecords, quotaRecords int
+	leaseRecords, changeRecords, roleRecords, userRecords, revokedRecords, deletedRecords, quotaRecords int
 }
 
 // loadedStep is an entry of the history with a copy of its sort key, so that sorting millions of entries avoids cache
@@ -150,7 +163,7 @@ func (v *loader) readHeader(r *codec.Reader, format byte) error {
 		if h.Version <= paxos.FirstVersion || v.onDisk && h.Version < paxos.PacksVersion {
 			r.Fail("a version that does not match the format")
 		}
-		v.readUsersHeader(r)
+		v.readUsersHeader(r, h.Version)
 	}
 	h.Applied, h.Time = paxos.Slot(r.Uint("applied")), paxos.LogTime(r.Uint("time"))
 	// The horizons say up to which slot idempotency keys may have been forgotten: those of users, and generated ones.

@@ -18,12 +18,20 @@ func KeepRootLogin(command any) any {
 
 type keepRootLogin struct{ userCommand }
 
+// unwrap undoes KeepRootLogin.
+func unwrap(c userCommand) userCommand {
+	if wrapper, ok := c.(keepRootLogin); ok {
+		return wrapper.userCommand
+	}
+	return c
+}
+
 func (c keepRootLogin) op() byte { return opKeepRootLogin }
 
 func (c keepRootLogin) put(b []byte) []byte { return c.userCommand.put(append(b, c.userCommand.op())) }
 
 func readKeepRootLogin(r *codec.Reader) userCommand {
-	if op := r.Enum(opRevokePermission, "change of users"); !r.Failed() {
+	if op := r.Enum(opReplacePassword, "change of users"); !r.Failed() && op != opKeepRootLogin {
 		if c, ok := KeepRootLogin(readUserCommand(op, r)).(keepRootLogin); ok {
 			return c
 		}
@@ -33,7 +41,7 @@ func readKeepRootLogin(r *codec.Reader) userCommand {
 
 // change applies the wrapped command. It does not fail if Root was locked out before, because the command is then not
 // the cause.
-func (c keepRootLogin) change(u *Users) *Failure {
+func (c keepRootLogin) change(u usersDraft) *Failure {
 	before := u.rootIsLockedOut()
 	if fail := c.userCommand.change(u); fail != nil || before || !u.rootIsLockedOut() {
 		return fail

@@ -18,7 +18,8 @@ import (
 // version and the users' settings, and ends with the members. From paxos.LimitVersion on, the learners' size limits may
 // follow the members, and from paxos.UndoVersion on, the revisions that imports skipped (skip.go) and the number of
 // quotas. From paxos.QuotaVersion on, a lease may end with its owner. Format 5 has the records of format 4, and says
-// that the values are kept on disk.
+// that the values are kept on disk. From paxos.CredentialsVersion on, a user's record ends with its ended credentials,
+// and the revoked certificates and the deleted users follow the users (user_records.go).
 const (
 	snapshotMagic = "kv"
 	magicBytes    = len(snapshotMagic) + 1
@@ -74,7 +75,7 @@ func (v *View) write(w io.Writer, writeChanges func(*rsm.RecordWriter) error) (i
 	}
 	v.log.WriteTable(out)
 	if v.format() > firstFormat {
-		v.users.write(out)
+		v.users.write(out, v.Version())
 	}
 	v.writeQuotas(out)
 	return out.Flush()
@@ -85,7 +86,7 @@ func (v *View) write(w io.Writer, writeChanges func(*rsm.RecordWriter) error) (i
 func (v *View) appendHeader(b []byte) []byte {
 	h := v.log.Header()
 	if v.format() > firstFormat {
-		b = v.users.putHeaderFields(codec.PutUint(b, h.Version))
+		b = v.users.putHeaderFields(codec.PutUint(b, h.Version), h.Version)
 	}
 	for _, n := range []uint64{uint64(h.Applied), uint64(h.Time), uint64(h.Horizons[0]), uint64(h.Horizons[1]),
 		uint64(v.revision), uint64(v.compacted), uint64(v.lastLease), h.FreshBytes} {

@@ -44,9 +44,9 @@ func Split(state io.Reader, to Exporter, remainder io.Writer) (Revision, *Users,
 	s.out.Write(s.out.Buffer())
 	// Copy the replication layer's records: sessions, their results, and idempotency keys.
 	s.copy(v.header.Sessions+v.header.Notes+v.header.Keys, func(r *codec.Reader) { r.Rest() })
-	s.copy(v.roleRecords, v.readRole)
-	s.copy(v.userRecords, v.readUser)
-	s.copy(v.quotaRecords, v.readQuota)
+	for _, section := range v.lastSections() {
+		s.copy(section.records, section.read)
+	}
 	if s.err != nil {
 		return 0, nil, s.err
 	}

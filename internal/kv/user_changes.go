@@ -15,17 +15,32 @@ func (v *View) changeUsers(c userCommand) *Failure {
 			paxos.FirstVersion+1,
 			v.Version())
 	}
+	if fail := CheckVersion(c, v.Version()); fail != nil {
+		return fail
+	}
 	next := *v.users
-	next.users, next.roles = trees.CopyMap(trees.MapHead(v.users.users)), trees.CopyMap(trees.MapHead(v.users.roles))
+	next.users, next.roles, next.oldPasswords = copyOf(next.users), copyOf(next.roles), copyOf(next.oldPasswords)
+	next.revoked, next.deleted = copyOf(next.revoked), copyOf(next.deleted)
 	next.revision++
-	if fail := c.change(&next); fail != nil {
+	if fail := c.change(usersDraft{&next, v.Time()}); fail != nil {
 		return fail
 	}
 	v.users = &next
 	return nil
 }
 
-func (c EnableUsers) change(u *Users) *Failure {
+// usersDraft is a copy of the users, which a command may modify.
+type usersDraft struct {
+	*Users
+	now paxos.LogTime
+}
+
+// copyOf copies a map that other goroutines may be reading.
+func copyOf[V any](m trees.Map[string, V]) trees.Map[string, V] {
+	return trees.CopyMap(trees.MapHead(m))
+}
+
+func (c EnableUsers) change(u usersDraft) *Failure {
 	if u.enabled {
 		return nil
 	}
@@ -36,12 +51,12 @@ func (c EnableUsers) change(u *Users) *Failure {
 	u.enabled, u.tokenKey = true, c.TokenKey
 	for _, name := range u.Names() { // nodes cache logins; a new generation ends those under the old token key
 		entry, _ := trees.MapOf(u.users).Get(name)
-		trees.MapOf(u.users).Set(name, &user{hash: entry.hash, generation: u.revision, roles: entry.roles})
+		u.endLogins(name, *entry)
 	}
 	return nil
 }
 
-func (c DisableUsers) change(u *Users) *Failure {
+func (c DisableUsers) change(u usersDraft) *Failure {
 	u.enabled, u.tokenKey = false, ""
 	return nil
 }
@@ -49,23 +64,28 @@ func (c DisableUsers) change(u *Users) *Failure {
 func noUser(name string) *Failure { return failure(FailNoUser, "there is no user %q", name) }
 func noRole(name string) *Failure { return failure(FailNoRole, "there is no role %q", name) }
 
-func (c AddUser) change(u *Users) *Failure {
+func (c AddUser) change(u usersDraft) *Failure {
 	if _, found := trees.MapOf(u.users).Get(c.Name); found {
 		return failure(FailUserExists, "there is a user %q already", c.Name)
 	}
 	if trees.MapOf(u.users).Len() >= MaxUsers {
 		return failure(FailUsers, "there are %d users, and no more are possible", MaxUsers)
 	}
-	trees.MapOf(u.users).Set(c.Name, &user{hash: c.Hash, generation: u.revision})
+	u.endLogins(c.Name, user{hash: c.Hash, certificatesAfter: u.takeDeletion(c.Name)})
 	return nil
 }
 
-func (c DeleteUser) change(u *Users) *Failure {
+func (c DeleteUser) change(u usersDraft) *Failure {
 	if u.enabled && c.Name == Root {
 		return rootRequired()
 	}
-	if _, found := trees.MapOf(u.users).Delete(c.Name); !found {
+	entry, found := trees.MapOf(u.users).Delete(c.Name)
+	if !found {
 		return noUser(c.Name)
+	}
+	trees.MapOf(u.oldPasswords).Delete(c.Name)
+	if at := max(c.Now, entry.certificatesAfter); at != 0 {
+		u.noteDeletion(c.Name, at)
 	}
 	return nil
 }
@@ -74,18 +94,31 @@ func rootRequired() *Failure {
 	return failure(FailRootNeeded, "the user %q keeps the role %q while users are enabled", Root, Root)
 }
 
-func (c ChangePassword) change(u *Users) *Failure {
+func (c ChangePassword) change(u usersDraft) *Failure {
 	entry, found := trees.MapOf(u.users).Get(c.Name)
 	if !found {
 		return noUser(c.Name)
 	}
+	if c.Proof != 0 && c.Proof != entry.generation {
+		return failure(FailDenied, "user %q has given the old password, and only the current one can set another", c.Name)
+	}
 	next := *entry
-	next.hash, next.generation = c.Hash, u.revision
-	trees.MapOf(u.users).Set(c.Name, &next)
+	next.hash = c.Hash
+	_, hadTwo := trees.MapOf(u.oldPasswords).Delete(c.Name)
+	switch {
+	case c.KeepOld == 0:
+		u.endLogins(c.Name, next)
+	case hadTwo: // a repeated command would otherwise end the password that programs still use
+		return failure(FailTwoPasswords, "user %q still has two passwords", c.Name)
+	default:
+		trees.MapOf(u.oldPasswords).Set(c.Name, oldPassword{entry.hash, entry.generation, u.now + c.KeepOld})
+		next.generation = u.revision
+		trees.MapOf(u.users).Set(c.Name, &next)
+	}
 	return nil
 }
 
-func (c GrantRole) change(u *Users) *Failure {
+func (c GrantRole) change(u usersDraft) *Failure {
 	entry, found := trees.MapOf(u.users).Get(c.User)
 	if !found {
 		return noUser(c.User)
@@ -104,7 +137,7 @@ func (c GrantRole) change(u *Users) *Failure {
 	return nil
 }
 
-func (c RevokeRole) change(u *Users) *Failure {
+func (c RevokeRole) change(u usersDraft) *Failure {
 	entry, found := trees.MapOf(u.users).Get(c.User)
 	if !found {
 		return noUser(c.User)
@@ -126,7 +159,7 @@ func (u *Users) setRoles(name string, entry *user, roles []string) {
 	trees.MapOf(u.users).Set(name, &next)
 }
 
-func (c AddRole) change(u *Users) *Failure {
+func (c AddRole) change(u usersDraft) *Failure {
 	if _, found := trees.MapOf(u.roles).Get(c.Name); found {
 		return failure(FailRoleExists, "there is a role %q already", c.Name)
 	}
@@ -137,7 +170,7 @@ func (c AddRole) change(u *Users) *Failure {
 	return nil
 }
 
-func (c DeleteRole) change(u *Users) *Failure {
+func (c DeleteRole) change(u usersDraft) *Failure {
 	if u.enabled && c.Name == Root {
 		return rootRequired()
 	}
@@ -163,7 +196,7 @@ func bySpan(a Permission, b Span) int {
 	return cmp.Or(cmp.Compare(a.Key, b.Key), cmp.Compare(a.End, b.End))
 }
 
-func (c GrantPermission) change(u *Users) *Failure {
+func (c GrantPermission) change(u usersDraft) *Failure {
 	entry, found := trees.MapOf(u.roles).Get(c.Role)
 	if !found {
 		return noRole(c.Role)
@@ -182,7 +215,7 @@ func (c GrantPermission) change(u *Users) *Failure {
 	return nil
 }
 
-func (c RevokePermission) change(u *Users) *Failure {
+func (c RevokePermission) change(u usersDraft) *Failure {
 	entry, found := trees.MapOf(u.roles).Get(c.Role)
 	if !found {
 		return noRole(c.Role)

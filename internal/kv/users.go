@@ -1,6 +1,8 @@
 package kv
 
 import (
+	"bytes"
+	"cmp"
 	"fmt"
 	"slices"
 	"strings"
@@ -48,6 +50,14 @@ type Identity struct {
 	// key that signs tokens, and when the user is deleted and added again. That ends older logins. 0 matches any
 	// generation.
 	Generation uint64
+	Credential Credential
+}
+
+// Compare orders identities, so that equal ones can be grouped.
+func (a *Identity) Compare(b *Identity) int {
+	return cmp.Or(strings.Compare(a.User, b.User), cmp.Compare(a.Generation, b.Generation),
+		a.Credential.Token.compare(b.Credential.Token),
+		bytes.Compare(a.Credential.Certificate[:], b.Credential.Certificate[:]))
 }
 
 // Users holds the users and roles of a state. It is immutable.
@@ -57,12 +67,21 @@ type Users struct {
 	tokenKey string
 	users    trees.Map[string, *user]
 	roles    trees.Map[string, *role]
+
+	// See credentials.go for these fields.
+	oldPasswords      trees.Map[string, oldPassword] // by the name of an existing user
+	revoked           trees.Map[string, UnixMillis]  // when a Fingerprint was revoked
+	deleted           trees.Map[string, UnixMillis]  // when a user was deleted, until the name is used again
+	forgottenDeletion UnixMillis                     // the latest time that deleted had no room for
 }
 
 type user struct {
 	hash       string // of the password; "" if there is none
 	generation uint64
 	roles      []string // sorted
+
+	endedTokens       []TokenID  // sorted, and never zero
+	certificatesAfter UnixMillis // see Users.CertificatesAfter
 }
 
 func (u *user) isRoot() bool {
@@ -76,7 +95,13 @@ type role struct {
 }
 
 func newUsers() *Users {
-	return &Users{users: trees.NewMap[string, *user](0), roles: trees.NewMap[string, *role](0)}
+	return &Users{
+		users:        trees.NewMap[string, *user](0),
+		roles:        trees.NewMap[string, *role](0),
+		oldPasswords: trees.NewMap[string, oldPassword](0),
+		revoked:      trees.NewMap[string, UnixMillis](0),
+		deleted:      trees.NewMap[string, UnixMillis](0),
+	}
 }
 
 // Bounds of users and roles.
@@ -116,7 +141,7 @@ func (u *Users) Login(name string) (id Identity, hash string, found bool) {
 	if !found {
 		return Identity{}, "", false
 	}
-	return Identity{name, entry.generation}, entry.hash, true
+	return Identity{User: name, Generation: entry.generation}, entry.hash, true
 }
 
 // Names returns the names of all users, in order.
@@ -172,10 +197,13 @@ func (u *Users) identify(identity Identity) (caller, *Failure) {
 		return caller{}, failure(FailUnauthenticated, "a user is needed")
 	}
 	entry, found := trees.MapOf(u.users).Get(identity.User)
-	if !found || identity.Generation != 0 && identity.Generation != entry.generation {
+	if !found || !u.hasGeneration(entry, identity) {
 		return caller{}, failure(FailUnauthenticated,
 			"user %q has to log in again: the password was changed, or the user deleted",
 			identity.User)
+	}
+	if fail := u.checkCredential(entry, identity); fail != nil {
+		return caller{}, fail
 	}
 	if entry.isRoot() {
 		return caller{name: identity.User}, nil

@@ -87,7 +87,7 @@ func (n *storeNode) cluster() paxos.ClusterID { return n.Hub.Dialer.Lineage().Cl
 
 // tokens returns the inputs from which the keys that sign users' tokens are derived.
 func (n *storeNode) tokens() tokens.Source {
-	return tokens.Source{Cluster: n.cluster(), Version: n.Hub.Version(), Secrets: n.Gossip.Keys()}
+	return tokens.Source{Cluster: n.cluster(), Secrets: n.Gossip.Keys()}
 }
 
 func openAuditLog(s *storeconfig.Settings) (io.WriteCloser, error) {

@@ -2,19 +2,18 @@ package store
 
 import (
 	"context"
-	"crypto/hmac"
 	"crypto/rand"
-	"crypto/sha256"
 	"errors"
 	"fmt"
-	"sync"
 	"time"
 
-	"golang.org/x/crypto/bcrypt"
-
 	"paxos/client/api"
+	"paxos/internal/base/random"
 	"paxos/internal/kv"
 	"paxos/internal/node/serve"
+	"paxos/internal/security/certs"
+	"paxos/internal/security/tokens"
+	"paxos/paxos"
 )
 
 // Credentials prove a caller's identity: a token, a certificate, or a name and a password. The zero value proves
@@ -22,8 +21,10 @@ import (
 type Credentials struct {
 	Token       string
 	Certificate string // the user that a verified certificate names
-	Name        string
-	Password    string
+	// Stamp describes that certificate. It is zero for an operator, and if a node acts as a user itself.
+	Stamp    certs.Stamp
+	Name     string
+	Password string
 	// Host is where a password came from. It is "" if wrong passwords are limited elsewhere.
 	Host string
 }
@@ -38,12 +39,16 @@ type Login struct {
 	kv.Identity
 	Root  bool // the user has all rights
 	Token string
-	Until time.Time // when the token expires
+	Until time.Time    // when the token expires
+	Key   tokens.KeyID // has signed the token
+
+	FromToken     bool // the caller has presented the token, and not a password or a certificate
+	IsOldPassword bool // the caller has presented a password that is kept only for a while
 }
 
 // Authority authenticates callers. A learner's Reader implements it; a client service asks a learner.
 type Authority interface {
-	// Login checks credentials. A new token is valid for ttl; 0 stands for DefaultTTL.
+	// Login checks credentials. A new token is valid for ttl, which may be SharedToken.
 	Login(ctx context.Context, c Credentials, ttl time.Duration) (Login, error)
 }
 
@@ -53,70 +58,16 @@ const (
 	MaxTTL     = 30 * 24 * time.Hour
 )
 
-// MaxPasswordBytes is the longest password that bcrypt accepts.
-const MaxPasswordBytes = 72
-
-// hashSemaphore lets one password be hashed at a time, which takes a processor for about 60 ms. It is global because
-// all nodes of a process share the processors.
-var hashSemaphore = make(chan struct{}, 1)
-
-// awaitHashing acquires hashSemaphore. The caller releases it by receiving from the channel.
-func awaitHashing(ctx context.Context) error {
-	if ctx.Err() == nil {
-		select {
-		case hashSemaphore <- struct{}{}:
-			return nil
-		case <-ctx.Done():
-		}
-	}
-	return TooManyPasswords()
-}
-
-// HashPassword returns the bcrypt hash of a password.
-func HashPassword(ctx context.Context, password string) (string, error) {
-	if password == "" || len(password) > MaxPasswordBytes {
-		return "", serve.Invalid(fmt.Errorf("a password must have 1 to %d bytes, but this one has %d",
-			MaxPasswordBytes,
-			len(password)), "")
-	}
-	if err := awaitHashing(ctx); err != nil {
-		return "", err
-	}
-	defer func() { <-hashSemaphore }()
-	hash, err := bcrypt.GenerateFromPassword([]byte(password), bcrypt.DefaultCost)
-	return string(hash), err
-}
+// SharedToken, in place of a lifetime, asks for a token of DefaultTTL that has no kv.TokenID. Callers with such tokens
+// have one identity, so they share bundles, renewals and a feed of events. It is for logins that nobody logs out: those
+// that a client service caches, and those of etcd's clients, which log in for every stream.
+const SharedToken time.Duration = 0
 
 // EnableUsers returns the command that enables users, with a new token key.
 func EnableUsers() kv.EnableUsers {
 	key := make([]byte, kv.TokenKeyBytes)
 	_, _ = rand.Read(key) // never fails (crypto/rand)
 	return kv.EnableUsers{TokenKey: string(key)}
-}
-
-// dummyHash stands in for the hash of an unknown user, so that the duration of a login does not reveal which users
-// exist.
-const dummyHash = "$2a$10$azCYfb.6o5USf4Q09k9sXOS59k6YYRewdgoelFeWnKp7ybkVMblCy"
-
-func passwordMatches(ctx context.Context, hash, password string) (bool, error) {
-	if hash == "" || len(password) > MaxPasswordBytes { // bcrypt would ignore the rest
-		hash = dummyHash
-	}
-	if passwordCache.has(hash, password) {
-		return true, nil
-	}
-	if err := awaitHashing(ctx); err != nil {
-		return false, err
-	}
-	defer func() { <-hashSemaphore }()
-	if passwordCache.has(hash, password) { // a login that was ahead in the queue may have added it
-		return true, nil
-	}
-	if bcrypt.CompareHashAndPassword([]byte(hash), []byte(password)) != nil || hash == dummyHash {
-		return false, nil
-	}
-	passwordCache.add(hash, password)
-	return true, nil
 }
 
 // Users returns the users in this learner's current state.
@@ -168,7 +119,7 @@ func (r *Reader) Login(ctx context.Context, c Credentials, ttl time.Duration) (L
 // LoginAmong checks credentials against the users of one state.
 func (r *Reader) LoginAmong(ctx context.Context, users *kv.Users, c Credentials, ttl time.Duration) (Login, error) {
 	// A learner whose users may be out of date is "locked": it admits only operators (see rights.go).
-	if c.Certificate == kv.Root && r.isLockedWith(users) {
+	if c == (Credentials{Certificate: kv.Root}) && r.isLockedWith(users) {
 		return Login{Identity: operator, Root: true, Token: operatorToken, Until: time.Now().Add(operatorTTL)}, nil
 	}
 	err := r.admit(users, kv.Identity{})
@@ -180,16 +131,14 @@ func (r *Reader) LoginAmong(ctx context.Context, users *kv.Users, c Credentials,
 	case c == Credentials{}:
 		return Login{}, unauthenticated("a user is needed")
 	}
-	if ttl == 0 || c.Certificate != "" && ttl > DefaultTTL { // a token must not outlive a certificate by much
-		ttl = DefaultTTL
-	}
-	keys, login := r.Tokens().Keys(users), Login{Token: c.Token, Until: time.Now().Add(ttl)}
+	var login Login
+	keys := r.Tokens().Keys(users)
 	if c.Token != "" {
-		login.Identity, login.Until, err = keys.Read(c.Token)
-		if err != nil || time.Now().After(login.Until) {
-			return Login{}, unauthenticated("the token belongs to another cluster, or has expired")
-		}
-	} else if login.Identity, err = authenticate(ctx, users, c); err != nil {
+		login, err = readToken(keys, c.Token)
+	} else {
+		login, err = r.newLogin(ctx, users, c, ttl)
+	}
+	if err != nil {
 		return Login{}, err
 	}
 	if fail := users.Check(login.Identity); fail != nil {
@@ -197,27 +146,86 @@ func (r *Reader) LoginAmong(ctx context.Context, users *kv.Users, c Credentials,
 	}
 	login.Root = users.IsRoot(login.Identity)
 	if c.Token == "" {
-		login.Token = keys.New(login.Identity, login.Until)
+		claims := tokens.Claims{Identity: r.readableIdentity(login.Identity), Until: login.Until}
+		login.Token, login.Key = keys.New(claims)
 	}
 	return login, nil
 }
 
-// authenticate returns the identity that a certificate's name or a password proves.
-func authenticate(ctx context.Context, users *kv.Users, c Credentials) (kv.Identity, error) {
+func readToken(keys tokens.Keys, token string) (Login, error) {
+	claims, key, err := keys.Read(token)
+	if err != nil || time.Now().After(claims.Until) {
+		return Login{}, errTokenLapsed()
+	}
+	return Login{Identity: claims.Identity, Token: token, Until: claims.Until, Key: key, FromToken: true}, nil
+}
+
+// newLogin returns the login that a certificate or a password proves, without a token yet.
+func (r *Reader) newLogin(ctx context.Context, users *kv.Users, c Credentials, ttl time.Duration) (l Login, err error) {
+	isShared := ttl == SharedToken
+	if isShared || c.Certificate != "" && ttl > DefaultTTL { // a token must not outlive a certificate by much
+		ttl = DefaultTTL
+	}
 	if c.Certificate != "" {
-		who, _, found := users.Login(c.Certificate)
-		if !found {
-			return who, unauthenticated(fmt.Sprintf("there is no user %.100q, which the certificate names",
-				c.Certificate))
-		}
-		return who, nil
+		l.Identity, err = certifiedIdentity(users, c)
+	} else {
+		l.Identity, l.IsOldPassword, err = passwordIdentity(ctx, users, c)
 	}
-	who, hash, _ := users.Login(c.Name)
-	matches, err := passwordMatches(ctx, hash, c.Password)
-	if err == nil && !matches {
-		err = unauthenticated("the user's name or password is wrong")
+	if l.Until = time.Now().Add(ttl); !isShared && r.Version() >= paxos.CredentialsVersion {
+		l.Credential.Token = kv.TokenID{Expires: kv.UnixMillis(l.Until.UnixMilli()), Nonce: random.ID()}
 	}
-	return who, err
+	return l, err
+}
+
+func certifiedIdentity(users *kv.Users, c Credentials) (kv.Identity, error) {
+	who, _, found := users.Login(c.Certificate)
+	if !found {
+		return who, unauthenticated(fmt.Sprintf("there is no user %.100q, which the certificate names", c.Certificate))
+	}
+	deleted := users.CertificatesAfter(who.User)
+	if deleted != 0 && c.Stamp != (certs.Stamp{}) && kv.UnixMillis(c.Stamp.Issued) <= deleted {
+		return who, serve.NewError(kv.FailUnauthenticated,
+			fmt.Sprintf("the certificate is older than the deletion of an earlier user %q, at %s", who.User,
+				time.UnixMilli(int64(deleted)).UTC().Format(time.RFC3339)),
+			"nothing was changed; use a newer certificate: paxosctl certs renew --new-key FILE")
+	}
+	who.Credential.Certificate = c.Stamp.Key
+	return who, nil
+}
+
+// readableIdentity returns an identity as it may be written into a token or a command at the cluster's version.
+func (n *Node) readableIdentity(who kv.Identity) kv.Identity {
+	if who.Credential != (kv.Credential{}) && n.Version() < paxos.CredentialsVersion {
+		who.Credential = kv.Credential{}
+	}
+	return who
+}
+
+// CheckToken returns an error if the token that a caller has presented has lapsed since: its gossip key has been
+// removed, or it has expired. The state machine knows neither of these, and checks all else. As in etcd, a stream
+// that was opened with a shared token may outlast the token's expiry.
+func (n *Node) CheckToken(by Caller) error {
+	if by.TokenKey == 0 {
+		return nil
+	}
+	expires := by.Credential.Token.Expires
+	if expires != 0 && expires < Now() || n.Tokens().Lacks(by.TokenKey) {
+		return errTokenLapsed()
+	}
+	return nil
+}
+
+// IsCurrent reports whether a cached login may be used at a time: it has not expired, and its token is still signed by
+// a key in use.
+func (n *Node) IsCurrent(l *Login, now time.Time) bool {
+	return now.Before(l.Until) && (l.Key == 0 || !n.Tokens().Lacks(l.Key))
+}
+
+// Now returns this node's time, for a command that carries it.
+func Now() kv.UnixMillis { return kv.UnixMillis(time.Now().UnixMilli()) }
+
+func errTokenLapsed() error {
+	return unauthenticated("the token has expired, or belongs to another cluster or to a removed gossip key")
 }
 
 // IsUnauthenticated reports whether err says that the caller has no valid login. Such a request has changed nothing.
@@ -226,17 +234,10 @@ func IsUnauthenticated(err error) bool {
 	return errors.As(err, &e) && e.Code == kv.FailUnauthenticated
 }
 
-// MayBeAGuess reports whether a login with a password may have failed because that was checked and found wrong. err is
-// the login's error. A learner that lags answers a wrong password with serve.NotAppliedYet. If the caller has given up,
-// the answer may be lost, unless err says that nothing was checked.
-func MayBeAGuess(err error, isAbandoned bool) bool {
-	switch serve.CodeOf(err) {
-	case kv.FailUnauthenticated, serve.NotAppliedYet:
-		return true
-	case serve.Behind, TooManyLogins:
-		return false
-	}
-	return err != nil && isAbandoned
+// MayBeAGuess reports whether a login has failed because its password was checked and found wrong. A learner that lags
+// answers a wrong password with serve.NotAppliedYet.
+func MayBeAGuess(err error) bool {
+	return IsUnauthenticated(err) || serve.CodeOf(err) == serve.NotAppliedYet
 }
 
 func unauthenticated(detail string) *serve.Error {
@@ -252,38 +253,4 @@ func LoginEnded() *serve.Error {
 func TooManyPasswords() *serve.Error {
 	return serve.NewError(TooManyLogins, "too many recent passwords were wrong, or are waiting to be checked",
 		"try again in a few seconds; tokens and certificates are still accepted")
-}
-
-// passwordCache lets a correct password skip bcrypt from the second login on, because etcd's client logs in for every
-// stream. A changed password has another hash, so it is verified again.
-var passwordCache = verifiedPasswords{secret: rand.Text(), sums: map[string][]byte{}}
-
-// verifiedPasswords keeps, for each bcrypt hash, an HMAC of the password that matched it.
-type verifiedPasswords struct {
-	secret string
-	mu     sync.Mutex
-	sums   map[string][]byte
-}
-
-func (v *verifiedPasswords) sum(hash, password string) []byte {
-	mac := hmac.New(sha256.New, []byte(v.secret+hash))
-	mac.Write([]byte(password))
-	return mac.Sum(nil)
-}
-
-func (v *verifiedPasswords) has(hash, password string) bool {
-	sum := v.sum(hash, password)
-	v.mu.Lock()
-	defer v.mu.Unlock()
-	return hmac.Equal(v.sums[hash], sum)
-}
-
-func (v *verifiedPasswords) add(hash, password string) {
-	sum := v.sum(hash, password)
-	v.mu.Lock()
-	defer v.mu.Unlock()
-	if len(v.sums) >= kv.MaxUsers { // most entries are for passwords that have since been changed
-		clear(v.sums)
-	}
-	v.sums[hash] = sum
 }

@@ -1,10 +1,8 @@
 package store
 
 import (
-	"cmp"
 	"context"
 	"slices"
-	"strings"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -84,9 +82,7 @@ func (b *batcher) appendQuestions(to []node.Question, list []Submission) []node.
 // sortByUser groups submissions by user, because a bundle has only one user.
 func sortByUser(list []Submission) {
 	if slices.ContainsFunc(list, func(s Submission) bool { return s.by.Identity != list[0].by.Identity }) {
-		slices.SortStableFunc(list, func(a, b Submission) int {
-			return cmp.Or(strings.Compare(a.by.User, b.by.User), cmp.Compare(a.by.Generation, b.by.Generation))
-		})
+		slices.SortStableFunc(list, func(a, b Submission) int { return a.by.Compare(&b.by.Identity) })
 	}
 }
 
@@ -130,7 +126,7 @@ func (b *batcher) newLoopRequest(list []Submission) (paxos.Submit, func(paxos.En
 	if len(list) == 1 {
 		s := &list[0]
 		q.receivers = append(q.receivers, s.Receiver)
-		return paxos.Submit{Key: s.Key, Body: withUser(s.by.Identity, s.Body), Ticks: s.Ticks,
+		return paxos.Submit{Key: s.Key, Body: b.withUser(s.by.Identity, s.Body), Ticks: s.Ticks,
 			NoWait: s.NoWait}, q.onAnswer
 	}
 	size := 8
@@ -142,14 +138,14 @@ func (b *batcher) newLoopRequest(list []Submission) (paxos.Submit, func(paxos.En
 	body := kv.AppendBundle(make([]byte, 0, size), q.bundle)
 	clear(q.bundle)
 	q.bundle = q.bundle[:0]
-	return paxos.Submit{Body: withUser(list[0].by.Identity, body), Ticks: list[0].Ticks}, q.onAnswer
+	return paxos.Submit{Body: b.withUser(list[0].by.Identity, body), Ticks: list[0].Ticks}, q.onAnswer
 }
 
-func withUser(who kv.Identity, body []byte) []byte {
+func (b *batcher) withUser(who kv.Identity, body []byte) []byte {
 	if who.User == "" {
 		return body
 	}
-	return kv.AppendAs(make([]byte, 0, len(who.User)+len(body)+16), who, body)
+	return kv.AppendAs(make([]byte, 0, len(who.User)+len(body)+48), b.node.readableIdentity(who), body)
 }
 
 // answer passes the loop's answer to the receivers, and returns q to the pool. If a bundle was applied, each receiver

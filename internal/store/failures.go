@@ -68,8 +68,13 @@ var hints = map[string]string{
 	kv.FailRootNeeded: "nothing was changed; run paxosctl user add root, then paxosctl user grant-role root root",
 	kv.FailLockedOut: "nothing was changed; first give root a password with paxosctl user passwd root, or start " +
 		"the nodes with TLS",
-	kv.FailVersion:    "nothing was changed; paxosctl version says what is missing",
-	kv.FailUserExists: nothingChanged, kv.FailNoUser: nothingChanged, kv.FailRoleExists: nothingChanged,
+	kv.FailNotRevocable: "nothing was changed; to end the certificate, replace the authority: see paxosctl certs " +
+		"renew --help",
+	kv.FailTwoPasswords: "nothing was changed; wait until the old password ends, or end it now: set the password " +
+		"without keeping the old one",
+	kv.FailEndedTokens: nothingChanged,
+	kv.FailVersion:     "nothing was changed; paxosctl version says what is missing",
+	kv.FailUserExists:  nothingChanged, kv.FailNoUser: nothingChanged, kv.FailRoleExists: nothingChanged,
 	kv.FailNoRole: nothingChanged, kv.FailNotGranted: nothingChanged, kv.FailUsers: nothingChanged,
 	kv.FailNoKey: nothingChanged, kv.FailNotANumber: nothingChanged, kv.FailNotAList: nothingChanged,
 	kv.FailOverflow: nothingChanged,

@@ -10,6 +10,7 @@ import (
 	"paxos/internal/kv"
 	"paxos/internal/node/serve"
 	"paxos/internal/security/access"
+	"paxos/paxos"
 )
 
 // A learner checks each read against the users in the state that it reads. That state may be older than rights that the
@@ -55,6 +56,12 @@ func (n *Node) NeedsUsers() bool {
 // PrepareChange returns the command to submit for a change of users, or why the change is refused. Without TLS nobody
 // can log in with a certificate, so the returned command fails if it would leave root without a password login.
 func (n *Node) PrepareChange(change any) (any, error) {
+	if deletion, ok := change.(kv.DeleteUser); ok && n.Version() >= paxos.CredentialsVersion {
+		change = kv.DeleteUser{Name: deletion.Name, Now: Now()}
+	}
+	if fail := kv.CheckVersion(change, n.Version()); fail != nil {
+		return nil, FailureError(fail)
+	}
 	_, enables := change.(kv.EnableUsers)
 	_, disables := change.(kv.DisableUsers)
 	switch s := n.Settings; {
@@ -145,6 +152,9 @@ type stateWithUsers interface {
 // viewAs returns a state as a caller may see it.
 func (r *Reader) viewAs(view stateWithUsers, by Caller) (kv.UserView, error) {
 	if err := r.admit(view.Users(), by.Identity); err != nil {
+		return kv.UserView{}, err
+	}
+	if err := r.CheckToken(by); err != nil {
 		return kv.UserView{}, err
 	}
 	user, fail := view.As(by.Identity)

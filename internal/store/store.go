@@ -12,6 +12,7 @@ import (
 	"paxos/internal/kv"
 	"paxos/internal/node/serve"
 	"paxos/internal/security/auditlog"
+	"paxos/internal/security/tokens"
 	"paxos/paxos"
 )
 
@@ -22,6 +23,8 @@ type Caller struct {
 	IsService   bool   // the connection has a client service's certificate
 	kv.Identity        // zero if the store needs no users
 	Token       string // proves the identity to learners
+	// TokenKey is the key that has signed Token, if the caller has presented that token itself. See Node.CheckToken.
+	TokenKey tokens.KeyID
 	// Unaudited keeps the caller's reads and commands out of the audit log, because a front end records the request.
 	Unaudited bool
 	Trace     *auditlog.Trace // how the caller has named the request, or nil
@@ -32,7 +35,10 @@ func (c Caller) Name() string { return cmp.Or(c.User, c.Address) }
 
 // As returns the caller with the identity and the token of a login.
 func (c Caller) As(l Login) Caller {
-	c.Identity, c.Token = l.Identity, l.Token
+	c.Identity, c.Token, c.TokenKey = l.Identity, l.Token, 0
+	if l.FromToken {
+		c.TokenKey = l.Key
+	}
 	return c
 }
 

@@ -41,7 +41,8 @@ type certsCmd struct {
 }
 
 // Certs returns the command certs.
-func Certs(pr *cli.Printer) *cobra.Command {
+func Certs(env *cli.Env) *cobra.Command {
+	pr := &env.Printer
 	return cli.Group(&cobra.Command{
 		Use: "certs", Short: "Makes the certificates of nodes, users and operators.",
 		Long: `In their directory, ca.crt is the authority, which everybody needs. ca.key signs, and must stay
@@ -52,7 +53,7 @@ there. NAME.crt and NAME.key go to their owner. To revoke a certificate, replace
   paxosctl certs operator alice
   paxosctl certs show`,
 	}, certsCluster(pr), certsInit(pr), certsNode(pr), certsMachine(pr), certsUser(pr), certsOperator(pr),
-		certsRenew(pr), certsShow(pr))
+		certsRenew(pr), certsRevoke(env), certsShow(pr))
 }
 
 // addFlags adds the shared flags. days is the default of --days, or 0 to omit the flag. With maxDays, a certificate

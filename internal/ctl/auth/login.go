@@ -3,14 +3,14 @@ package auth
 import (
 	"cmp"
 	"context"
-	"errors"
 	"fmt"
-	"io/fs"
-	"os"
+	"maps"
+	"slices"
 	"time"
 
 	"github.com/spf13/cobra"
 
+	"paxos/client"
 	"paxos/internal/base/exit"
 	"paxos/internal/base/human"
 	"paxos/internal/ctl/cli"
@@ -34,7 +34,7 @@ func Login(env *cli.Env) *cobra.Command {
 			return nil
 		},
 		Long: `It saves a token in tokens.json, below your configuration directory. Commands for the same
-addresses, or some of them, use the token until it expires or the password changes.`,
+addresses, or some of them, use the token until it expires, the password changes, or you log out.`,
 		Example: "  paxosctl login alice\n  paxosctl login alice --ttl 12h --password-file secret",
 	}
 	cmd.Flags().DurationVar(&ttl, "ttl", time.Hour, "how long the login is valid, at most 720h")
@@ -59,7 +59,7 @@ addresses, or some of them, use the token until it expires or the password chang
 			if err != nil {
 				return err
 			}
-			list[p.TokenKey()] = l
+			list[p.TokenKey()] = p.SavedLogin(l)
 			if err := list.Save(); err != nil {
 				return fmt.Errorf("the token cannot be kept: %w", err)
 			}
@@ -76,21 +76,58 @@ addresses, or some of them, use the token until it expires or the password chang
 
 // Logout returns the command logout.
 func Logout(env *cli.Env) *cobra.Command {
-	return &cobra.Command{
-		Use: "logout", Short: "Deletes the tokens that paxosctl login saved.", Args: cli.ExactArgs(),
-		Long:    `Copies of a token stay valid until it expires or the password changes.`,
+	cmd := &cobra.Command{
+		Use: "logout", Short: "Ends the tokens that paxosctl login saved, in their clusters.", Args: cli.ExactArgs(),
+		Long: `Copies of these tokens end too. If a cluster cannot end its token, the command fails, and says until
+when the token is valid. paxosctl no longer uses that token, and keeps it only for the next logout.`,
 		Example: "  paxosctl logout",
-		RunE: func(*cobra.Command, []string) error {
-			path, err := cli.TokenFile()
-			if err == nil {
-				err = os.Remove(path)
-			}
-			if errors.Is(err, fs.ErrNotExist) {
-				return nil
-			}
-			return err
-		},
 	}
+	forget := cmd.Flags().Bool("forget", false, "only delete the saved tokens, for a cluster that is gone")
+	cmd.Flags().DurationVar(&env.Timeout, "timeout", 0, cli.RetryUsage)
+	cmd.RunE = func(cmd *cobra.Command, _ []string) error {
+		list, err := cli.ReadTokens()
+		if *forget {
+			return cli.Tokens{}.Save()
+		} else if err != nil {
+			return err
+		}
+		for key, saved := range list { // first, so that an interrupted command has logged out too
+			saved.IsLoggedOut = true
+			list[key] = saved
+		}
+		failure := list.Save()
+		for _, key := range slices.Sorted(maps.Keys(list)) {
+			if err := endToken(cmd.Context(), env, key, list[key]); err != nil {
+				failure = cmp.Or(failure, err)
+			} else {
+				delete(list, key)
+			}
+		}
+		return cmp.Or(list.Save(), failure)
+	}
+	return cmd
+}
+
+// endToken ends a saved token in its cluster. If that fails, it warns that the token is still valid.
+func endToken(ctx context.Context, env *cli.Env, key string, saved cli.SavedLogin) error {
+	if time.Now().After(saved.Expires) {
+		return nil
+	}
+	result, err := cli.WithinTimeout(ctx, env, func(ctx context.Context) (client.Logout, error) {
+		p, err := env.ClusterOfLogin(ctx, key, saved)
+		if err != nil {
+			return client.Logout{}, err
+		}
+		defer p.Close()
+		return p.Logout(ctx)
+	})
+	if err != nil {
+		env.Warn("the token of %s for %s is still valid until %s; to end it, repeat paxosctl logout or change the "+
+			"password", human.Cell(saved.User), key, saved.Expires.Local().Format(time.DateTime))
+	} else if result.All {
+		env.Note("all tokens of %s have ended, because this one could not be ended by itself", human.Cell(saved.User))
+	}
+	return err
 }
 
 // newPasswordFlags adds flags for a new password. The result is set before the command runs; "" means none.

@@ -136,7 +136,8 @@ user).`,
 		Example: "  paxosctl user add alice\n  paxosctl user grant-role alice reports\n  paxosctl user get alice",
 	}, userAdd(env), userPassword(env),
 		changeCommand(env, &cobra.Command{Use: "delete NAME", Short: "Deletes a user.", Args: cli.ExactArgs("NAME"),
-			Long: "Their logins end at once.", Example: "  paxosctl user delete alice"},
+			Long:    "Their logins and certificates end at once, also for a later user of that name.",
+			Example: "  paxosctl user delete alice"},
 			"user %s is deleted",
 			func(ctx context.Context, p *cli.Cluster, args []string) (client.UsersChanged, error) {
 				return p.DeleteUser(ctx, args[0])
@@ -175,12 +176,19 @@ func nameRows(row func(...any), head string, list []string) {
 
 func userPassword(env *cli.Env) *cobra.Command {
 	cmd := &cobra.Command{Use: "passwd NAME", Short: "Changes a user's password, and ends their logins.",
-		Args:    cli.ExactArgs("NAME"),
-		Long:    `It needs the role root, even for your own password.`,
-		Example: "  paxosctl user passwd alice"}
+		Args: cli.ExactArgs("NAME"),
+		Long: `It needs the role root. To change your own password without that role, give the current one with --user.
+With --keep-old, programs can move to the new password without an outage. To end the old password
+early, set the new one again without that flag. Exit code 4: the user still has two passwords.`,
+		Example: "  paxosctl user passwd alice\n  paxosctl user passwd alice --user alice\n" +
+			"  paxosctl user passwd app --keep-old 24h"}
 	password := newPasswordFlags(env, cmd)
-	return changeCommand(env, cmd, "the old password of user %s no longer works",
+	keepOld := cmd.Flags().Duration("keep-old", 0, "accept the old password and its tokens this long, at most 720h")
+	return changeCommand(env, cmd, "the password of user %s is changed",
 		func(ctx context.Context, p *cli.Cluster, args []string) (client.UsersChanged, error) {
+			if cmd.Flags().Changed("keep-old") {
+				return p.SetPassword(ctx, args[0], *password, client.KeepOldPassword(*keepOld))
+			}
 			return p.SetPassword(ctx, args[0], *password)
 		})
 }

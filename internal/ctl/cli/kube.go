@@ -136,7 +136,7 @@ func (p *Cluster) AcceptsLogin(ctx context.Context, name, password string) bool 
 	}
 	defer c.Close()
 	login, err := c.Login(ctx, 0)
-	return err == nil && login.Enabled
+	return err == nil && login.Enabled && !login.OldPassword
 }
 
 // kubeTransport sends requests through the API server. The API server consumes the Authorization header, so the store's

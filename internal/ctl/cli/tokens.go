@@ -1,9 +1,11 @@
 package cli
 
 import (
+	"context"
 	"encoding/json"
 	"errors"
 	"io/fs"
+	"maps"
 	"os"
 	"path/filepath"
 	"slices"
@@ -15,7 +17,61 @@ import (
 )
 
 // Tokens holds the saved logins, by the cluster's addresses (TokenKey), so that no other cluster gets a token.
-type Tokens map[string]client.Login
+type Tokens map[string]SavedLogin
+
+// SavedLogin is a login with the way to its cluster, so that paxosctl logout needs no flags.
+type SavedLogin struct {
+	client.Login
+	// IsLoggedOut marks a token that no command uses, and that its cluster has yet to end.
+	IsLoggedOut bool            `json:"logged_out,omitempty"`
+	Endpoints   []string        `json:"endpoints,omitempty"`
+	TLS         client.TLSFiles `json:"tls,omitzero"`
+	Context     string          `json:"context,omitempty"`
+	Namespace   string          `json:"namespace,omitempty"` // "" unless the cluster is on Kubernetes
+}
+
+// SavedLogin returns a login at this cluster as it is saved.
+func (p *Cluster) SavedLogin(l client.Login) SavedLogin {
+	if p.Kube != nil {
+		return SavedLogin{Login: l, Context: p.Kube.Context, Namespace: p.Kube.Namespace}
+	}
+	saved, scheme := SavedLogin{Login: l, TLS: p.tlsFiles}, "http://"
+	if p.Secure {
+		scheme = "https://"
+	}
+	for _, address := range p.Endpoints {
+		if !strings.Contains(address, "://") {
+			address = scheme + address
+		}
+		saved.Endpoints = append(saved.Endpoints, address)
+	}
+	for _, file := range []*string{&saved.TLS.Authorities, &saved.TLS.Certificate, &saved.TLS.Key} {
+		if absolute, err := filepath.Abs(*file); err == nil && *file != "" {
+			*file = absolute
+		}
+	}
+	return saved
+}
+
+// ClusterOfLogin returns the cluster of a saved login, with a client that sends its token. key is the login's key in
+// Tokens. If the login does not say how to reach its cluster, the default cluster must be that one.
+func (env *Env) ClusterOfLogin(ctx context.Context, key string, saved SavedLogin) (*Cluster, error) {
+	other := *env
+	other.Login = credentials{basic: client.Bearer(saved.Token)}
+	if saved.Namespace != "" || len(saved.Endpoints) > 0 {
+		other.Kube = KubeFlags{Enabled: saved.Namespace != "", context: saved.Context, namespace: saved.Namespace}
+		other.target = target{endpoints: endpoints{list: saved.Endpoints, source: "the saved login"}}
+		other.tls = saved.TLS
+		return other.findCluster(ctx)
+	}
+	p, err := other.findCluster(ctx)
+	if err == nil && p.TokenKey() != key {
+		p.Close()
+		return nil, exit.Errorf(exit.Usage, "name it with $PAXOS_ENDPOINTS, or give up with paxosctl logout --forget",
+			"the saved login does not say how to reach %s", key)
+	}
+	return p, err
+}
 
 // TokenFile returns the path of the file in which paxosctl login saves tokens.
 func TokenFile() (string, error) {
@@ -49,17 +105,20 @@ func ReadTokens() (Tokens, error) {
 	}
 	if err != nil {
 		return nil,
-			exit.Errorf(exit.Usage, "paxosctl logout removes it", "the file of tokens %s cannot be read: %w", path,
+			exit.Errorf(exit.Usage, "paxosctl logout --forget removes it", "the file of tokens %s cannot be read: %w", path,
 				err)
 	}
 	return list, nil
 }
 
-// Save writes the tokens to TokenFile, which only the user can read.
+// Save writes the tokens to TokenFile, which only the user can read. Without tokens it removes the file.
 func (t Tokens) Save() error {
 	path, err := TokenFile()
 	if err != nil {
 		return err
+	}
+	if len(t) == 0 {
+		return os.RemoveAll(path)
 	}
 	if err := os.MkdirAll(filepath.Dir(path), 0o700); err != nil {
 		return err
@@ -72,7 +131,7 @@ func (t Tokens) Save() error {
 }
 
 // find returns the cluster's login, or else the longest-lived login for a superset of its addresses.
-func (t Tokens) find(p *Cluster) (login client.Login, found bool) {
+func (t Tokens) find(p *Cluster) (login SavedLogin, found bool) {
 	if login, found = t[p.TokenKey()]; found || p.Kube != nil {
 		return login, found
 	}
@@ -90,6 +149,7 @@ func (t Tokens) find(p *Cluster) (login client.Login, found bool) {
 // rejects an expired token, whereas a request with only a certificate might act as root.
 func tokenFor(p *Cluster) (authorization string, err error) {
 	list, err := ReadTokens()
+	maps.DeleteFunc(list, func(_ string, l SavedLogin) bool { return l.IsLoggedOut })
 	if l, found := list.find(p); found {
 		return client.Bearer(l.Token), nil
 	}

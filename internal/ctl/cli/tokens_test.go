@@ -14,7 +14,11 @@ import (
 func TestTokenIsUsedOnlyIfItsLoginCoversAllEndpoints(t *testing.T) {
 	t.Setenv("XDG_CONFIG_HOME", t.TempDir())
 	t.Setenv("HOME", t.TempDir())
-	testutil.Must(t, Tokens{"a:1,b:1,c:1": {Token: "all"}, "c:1": {Token: "own"}}.Save())
+	testutil.Must(t, Tokens{
+		"a:1,b:1,c:1": {Login: client.Login{Token: "all"}},
+		"c:1":         {Login: client.Login{Token: "own"}},
+		"d:1":         {Login: client.Login{Token: "ended"}, IsLoggedOut: true},
+	}.Save())
 	for want, lists := range map[string][][]string{
 		client.Bearer("all"): {{"a:1"}, {"c:1", "a:1"}},
 		client.Bearer("own"): {{"c:1"}},

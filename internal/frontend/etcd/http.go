@@ -128,8 +128,9 @@ const peerKey = "paxos-peer-bin"
 // describePeer returns the metadata from which peerAndAuthority and gatewayRequestOf learn about the HTTP request.
 func describePeer(_ context.Context, r *http.Request) metadata.MD {
 	p := edge.PeerOf(r)
-	return metadata.MD{peerKey: {p.Address, p.Names.User, p.Names.Operator, strconv.FormatBool(p.Secure), r.Host},
-		requestKey: {r.Header.Get(requestKey)}}
+	fields := []string{p.Address, p.Names.User, p.Names.Operator, strconv.FormatBool(p.Secure), r.Host,
+		p.Names.Stamp.String()}
+	return metadata.MD{peerKey: fields, requestKey: {r.Header.Get(requestKey)}}
 }
 
 // peerAndAuthority returns the caller of a call, and the host and port that the caller addressed. For a call that came
@@ -139,6 +140,6 @@ func peerAndAuthority(ctx context.Context) (*edge.Peer, string) {
 		return p, metadataValue(ctx, ":authority")
 	}
 	fields := metadata.ValueFromIncomingContext(ctx, peerKey)
-	names := certs.Names{User: fields[1], Operator: fields[2]}
+	names := certs.Names{User: fields[1], Operator: fields[2], Stamp: certs.ParseStamp(fields[5])}
 	return &edge.Peer{Address: fields[0], Names: names, Secure: fields[3] == "true"}, fields[4]
 }

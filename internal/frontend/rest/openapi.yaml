@@ -956,6 +956,43 @@ paths:
         "401": {$ref: '#/components/responses/Unauthenticated'}
         default: {$ref: '#/components/responses/Refusal'}
       x-problems: [bad-request, no-answer, no-learner, stopping, stuck, too-many-logins, unauthenticated]
+  /auth/logout:
+    post:
+      operationId: logOut
+      tags: [auth]
+      summary: End the token of this request
+      x-roles: [client]
+      parameters:
+        - {$ref: '#/components/parameters/timeout'}
+      security: [{bearer: []}]
+      responses:
+        "200":
+          description: "it was done"
+          content: {application/json: {schema: {$ref: '#/components/schemas/Logout'}}}
+        "401": {$ref: '#/components/responses/Unauthenticated'}
+        default: {$ref: '#/components/responses/Refusal'}
+      x-problems: [bad-request, confirmed, disk-full, late, no-answer, no-learner, not-applied, old-version, session_expired, stopping, stuck, too-many-logins, unauthenticated, unknown]
+  /auth/revoke:
+    post:
+      operationId: revokeCertificate
+      tags: [auth]
+      summary: End the certificate of a user, and every other one for its key
+      x-roles: [client]
+      parameters:
+        - {$ref: '#/components/parameters/timeout'}
+        - {$ref: '#/components/parameters/IdempotencyKey'}
+      requestBody:
+        required: true
+        content: {application/json: {schema: {type: object, required: [certificate], properties: {certificate: {type: string, description: the certificate's DER in base64}}}}}
+      security: [{}, {basic: []}, {bearer: []}]
+      responses:
+        "200":
+          description: "it was done"
+          content: {application/json: {schema: {$ref: '#/components/schemas/UsersChanged'}}}
+        "401": {$ref: '#/components/responses/Unauthenticated'}
+        "403": {$ref: '#/components/responses/Denied'}
+        default: {$ref: '#/components/responses/Refusal'}
+      x-problems: [bad-request, burnt, confirmed, disk-full, key-reused, late, not-applied, not-revocable, old-version, permission-denied, session_expired, stopping, stuck, too-large, too-many-keys, too-many-logins, unauthenticated, unknown]
   /auth/enable:
     post:
       operationId: enableAuth
@@ -1080,6 +1117,7 @@ paths:
       summary: Change a password, and end the logins of the user
       x-roles: [client]
       parameters:
+        - {name: keep_old, in: query, description: "accept the old password and its tokens this long, from 1s to 720h", schema: {type: string}}
         - {$ref: '#/components/parameters/timeout'}
         - {$ref: '#/components/parameters/IdempotencyKey'}
       requestBody: {$ref: '#/components/requestBodies/Password'}
@@ -1091,7 +1129,7 @@ paths:
         "401": {$ref: '#/components/responses/Unauthenticated'}
         "403": {$ref: '#/components/responses/Denied'}
         default: {$ref: '#/components/responses/Refusal'}
-      x-problems: [bad-request, burnt, confirmed, disk-full, key-reused, late, locked-out, no-user, not-applied, old-version, permission-denied, session_expired, stopping, stuck, too-large, too-many-keys, too-many-logins, unauthenticated, unknown]
+      x-problems: [bad-request, burnt, confirmed, disk-full, key-reused, late, locked-out, no-user, not-applied, old-version, permission-denied, session_expired, stopping, stuck, too-large, too-many-keys, too-many-logins, two-passwords, unauthenticated, unknown]
   /auth/users/{name}/roles/{role}:
     parameters:
       - {$ref: '#/components/parameters/PathUser'}
@@ -2568,6 +2606,9 @@ components:
         root: {type: boolean, description: they may do everything}
         token: {type: string, description: "for a header Authorization: Bearer TOKEN"}
         expires: {type: string, format: date-time}
+        key_id: {$ref: '#/components/schemas/Number'}
+        old_password: {type: boolean, description: "the password has been replaced, and is accepted only for a while"}
+    Logout: {type: object, required: [all], properties: {all: {type: boolean, description: all tokens of the user have ended}}}
     Auth:
       type: object
       required: [enabled, revision]

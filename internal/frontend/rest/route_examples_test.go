@@ -119,6 +119,8 @@ var routeExamples = map[string]routeExample{
 	"GET /auth/roles/:name":     {path: "/auth/roles/none", status: 404},
 	// These need a newer version than that of the cluster.
 	"POST /auth/login":                     {path: "/auth/login", status: 200, ignoresBody: true},
+	"POST /auth/logout":                    {path: "/auth/logout", status: 400, ignoresBody: true},
+	"POST /auth/revoke":                    {path: "/auth/revoke", body: `{"certificate":""}`, status: 400},
 	"POST /auth/enable":                    {path: "/auth/enable", status: 409, ignoresBody: true},
 	"POST /auth/disable":                   {path: "/auth/disable", status: 409, ignoresBody: true},
 	"PUT /auth/users/:name":                {path: "/auth/users/u", body: `{"no_password":true}`, status: 409},

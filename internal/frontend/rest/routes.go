@@ -97,14 +97,16 @@ func storeRoutes(g routes.Groups, w *writes.Server, reads *relay.Relay, getRespo
 	g.User.DELETE("/election/:name", w.DeleteQueue(kv.Elections), "token", "timeout")
 	g.User.PUT("/election/:name", w.PutElection, "token", "timeout")
 
-	// The state machine lets only root change quotas, users and roles.
+	// The state machine lets only root change quotas, users and roles. Any user may log out, and set their own password.
 	g.User.PUT("/quotas/*key", w.PutQuota, "timeout")
 	g.User.DELETE("/quotas/*key", w.DeleteQuota, "timeout")
+	g.User.POST("/auth/logout", w.PostLogout, "timeout")
+	g.User.POST("/auth/revoke", w.PostRevoke, "timeout")
 	g.User.POST("/auth/enable", w.EnableUsers, "timeout")
 	g.User.POST("/auth/disable", w.DisableUsers, "timeout")
 	g.User.PUT("/auth/users/:name", w.PutUser, "timeout")
 	g.User.DELETE("/auth/users/:name", w.DeleteUser, "timeout")
-	g.User.PUT("/auth/users/:name/password", w.PutPassword, "timeout")
+	g.User.PUT("/auth/users/:name/password", w.PutPassword, "keep_old", "timeout")
 	g.User.PUT("/auth/users/:name/roles/:role", w.GrantRole, "timeout")
 	g.User.DELETE("/auth/users/:name/roles/:role", w.RevokeRole, "timeout")
 	g.User.PUT("/auth/roles/:name", w.PutRole, "timeout")

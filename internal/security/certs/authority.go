@@ -80,7 +80,7 @@ func (a *Authority) Sign(template *x509.Certificate, public crypto.PublicKey, va
 	error) {
 	now := time.Now()
 	filled := *template
-	filled.SerialNumber = nil // x509 picks a random number
+	filled.SerialNumber = serialAt(now)
 	filled.NotBefore, filled.NotAfter = now.Add(-clockSkew), now.Add(valid)
 	if end := a.Certificate.NotAfter; !end.IsZero() && filled.NotAfter.After(end) {
 		filled.NotAfter = end

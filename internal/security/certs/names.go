@@ -34,6 +34,8 @@ type Names struct {
 	// User is a user of the store: the certificate's common name. It is "" if the certificate names a node or an
 	// operator of any cluster.
 	User string
+	// Stamp is zero unless User is set.
+	Stamp Stamp
 }
 
 // NamesIn returns the identities that a certificate names in a cluster.
@@ -56,6 +58,9 @@ func NamesIn(c *x509.Certificate, cluster string) Names {
 	}
 	if !hasScheme {
 		names.User = c.Subject.CommonName
+	}
+	if names.User != "" {
+		names.Stamp = stampOf(c)
 	}
 	return names
 }

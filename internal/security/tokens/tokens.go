@@ -9,6 +9,7 @@ import (
 	"crypto/hmac"
 	"crypto/sha256"
 	"encoding/base64"
+	"encoding/binary"
 	"errors"
 	"slices"
 	"strings"
@@ -30,20 +31,30 @@ var errToken = errors.New("malformed token")
 // Source holds the inputs from which a learner derives its Keys.
 type Source struct {
 	Cluster paxos.ClusterID
-	Version paxos.Number // of the cluster
 	// Secrets are the gossip keys, in order. There is at least one, which is empty if gossip has no key.
 	Secrets [][]byte
 }
 
+// KeyID names a secret in a cluster, and reveals nothing about it. It lets any node tell whether a token that a learner
+// has verified is still signed by a key in use. 0 names no key.
+type KeyID uint64
+
+func (s Source) idOf(secret []byte) KeyID {
+	sum := sha256.Sum256(append(append(make([]byte, 0, 64), s.Cluster[:]...), secret...))
+	return KeyID(binary.BigEndian.Uint64(sum[:]) | 1)
+}
+
+// Lacks reports whether a key is known to be out of use: its secret has been removed, or the cluster is another one.
+func (s Source) Lacks(id KeyID) bool {
+	return id != 0 && !s.Cluster.IsZero() &&
+		!slices.ContainsFunc(s.Secrets, func(secret []byte) bool { return s.idOf(secret) == id })
+}
+
 // Keys returns the keys that sign tokens. Users must be enabled.
 func (s Source) Keys(users *kv.Users) (keys Keys) {
-	// Learners of the previous release sign only with the key in the replicated state. That release never created a
-	// closed cluster, one that requires credentials from its start.
-	if s.Version < paxos.TokensVersion && !s.Cluster.IsClosed() {
-		keys = Keys{[]byte(users.TokenKey())}
-	}
 	for _, secret := range s.Secrets {
-		keys = append(keys, mac(secret, slices.Concat([]byte(prefix), s.Cluster[:], []byte(users.TokenKey()))))
+		derived := mac(secret, slices.Concat([]byte(prefix), s.Cluster[:], []byte(users.TokenKey())))
+		keys = append(keys, key{s.idOf(secret), derived})
 	}
 	return keys
 }
@@ -54,33 +65,62 @@ func mac(key, text []byte) []byte {
 	return h.Sum(nil)
 }
 
-// Keys sign tokens. The first key signs new tokens, and all keys are accepted.
-type Keys [][]byte
-
-// New returns a token that proves identity until the given time.
-func (k Keys) New(identity kv.Identity, until time.Time) string {
-	b := codec.PutUint(codec.PutUint(codec.PutBytes(nil, identity.User), identity.Generation),
-		uint64(until.UnixMilli()))
-	return prefix + base64.RawURLEncoding.EncodeToString(append(b, mac(k[0], b)[:macBytes]...))
+type key struct {
+	id     KeyID
+	secret []byte
 }
 
-// Read verifies that one of the keys has signed a token, and returns its identity and expiry. It does not check the
+// Keys sign tokens. The first key signs new tokens, and all keys are accepted.
+type Keys []key
+
+// Claims are the content of a token.
+type Claims struct {
+	kv.Identity
+	Until time.Time // when the token expires
+}
+
+// New returns a token, and the key that has signed it. An identity with a Credential needs paxos.CredentialsVersion.
+func (k Keys) New(c Claims) (string, KeyID) {
+	b := codec.PutUint(codec.PutUint(codec.PutBytes(nil, c.User), c.Generation), uint64(c.Until.UnixMilli()))
+	if c.Credential != (kv.Credential{}) {
+		b = c.Credential.Append(b)
+	}
+	return prefix + base64.RawURLEncoding.EncodeToString(append(b, mac(k[0].secret, b)[:macBytes]...)), k[0].id
+}
+
+// Read verifies that one of the keys has signed a token, and returns its claims and that key. It does not check the
 // expiry.
-func (k Keys) Read(token string) (identity kv.Identity, until time.Time, err error) {
+func (k Keys) Read(token string) (Claims, KeyID, error) {
+	body, signature := split(token)
+	for _, key := range k {
+		if hmac.Equal(signature, mac(key.secret, body)[:macBytes]) {
+			claims, err := Unverified(token)
+			return claims, key.id, err
+		}
+	}
+	return Claims{}, 0, errToken
+}
+
+// Unverified returns what a token claims. Call it only for a token that a learner has verified.
+func Unverified(token string) (c Claims, _ error) {
+	body, _ := split(token)
+	r := codec.NewReader(body)
+	c.User, c.Generation, c.Until = r.String("user"), r.Uint("generation"), time.UnixMilli(int64(r.Uint("end")))
+	if r.Len() > 0 {
+		c.Credential = kv.ReadCredential(&r)
+	}
+	if c.Generation == 0 { // such a token would survive every change of password
+		r.Fail("generation")
+	}
+	return c, r.End(errToken)
+}
+
+// split returns the parts of a token, which are empty if it is malformed.
+func split(token string) (body, signature []byte) {
 	text, has := strings.CutPrefix(token, prefix)
 	b, err := base64.RawURLEncoding.DecodeString(text)
 	if !has || err != nil || len(b) < macBytes {
-		return kv.Identity{}, time.Time{}, errToken
+		return nil, nil
 	}
-	b, signature := b[:len(b)-macBytes], b[len(b)-macBytes:]
-	if !slices.ContainsFunc(k, func(key []byte) bool { return hmac.Equal(signature, mac(key, b)[:macBytes]) }) {
-		return kv.Identity{}, time.Time{}, errToken
-	}
-	r := codec.NewReader(b)
-	identity = kv.Identity{User: r.String("user"), Generation: r.Uint("generation")}
-	until = time.UnixMilli(int64(r.Uint("end")))
-	if identity.Generation == 0 { // such a token would survive every change of password
-		r.Fail("generation")
-	}
-	return identity, until, r.End(errToken)
+	return b[:len(b)-macBytes], b[len(b)-macBytes:]
 }

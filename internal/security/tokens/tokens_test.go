@@ -21,34 +21,30 @@ func enabledUsers(t *testing.T) *kv.Users {
 }
 
 // The signing key is derived from a key in the replicated state, the cluster's id and the gossip key. A backup has only
-// the first two. Before paxos.TokensVersion, tokens signed with the state's key alone are still accepted.
+// the first two.
 func TestTokenNeedsTheClusterAndItsGossipKey(t *testing.T) {
 	users, a, b := enabledUsers(t), []byte("first key"), []byte("second key")
-	id, old := paxos.ClusterID{1}.Marked(), paxos.TokensVersion-1
-	source := func(id paxos.ClusterID, version paxos.Number, secrets ...[]byte) Keys {
-		return Source{id, version, secrets}.Keys(users)
-	}
-	fromBackup, current := Keys{[]byte(users.TokenKey())}, source(id, paxos.TokensVersion, a)
+	source := func(id byte, secrets ...[]byte) Source { return Source{paxos.ClusterID{id}, secrets} }
 	for name, tc := range map[string]struct {
-		signer, verifier Keys
+		signer, verifier Source
 		accepted         bool
 	}{
-		"the same keys":          {current, current, true},
-		"forged from a backup":   {fromBackup, current, false},
-		"without the gossip key": {source(id, paxos.TokensVersion, nil), current, false},
-		"another cluster":        {source(paxos.ClusterID{2}, paxos.TokensVersion, a), current, false},
-		"a key that is rotated in": {source(id, paxos.TokensVersion, b, a),
-			source(id, paxos.TokensVersion, a, b), true},
-		"a key that is removed":       {current, source(id, paxos.TokensVersion, b), false},
-		"signed by the old release":   {fromBackup, source(id, old, a), true},
-		"read by the old release":     {source(id, old, a), fromBackup, true},
-		"read by a lagging learner":   {current, source(id, old, a), true},
-		"closed cluster, old version": {fromBackup, source(id.Closed(), old, a), false},
+		"the same keys":            {source(1, a), source(1, a), true},
+		"without the gossip key":   {source(1, nil), source(1, a), false},
+		"another cluster":          {source(2, a), source(1, a), false},
+		"a key that is rotated in": {source(1, b, a), source(1, a, b), true},
+		"a key that is removed":    {source(1, a), source(1, b), false},
 	} {
-		identity := kv.Identity{User: kv.Root, Generation: 3}
-		got, _, err := tc.verifier.Read(tc.signer.New(identity, time.Now()))
-		if (err == nil && got == identity) != tc.accepted {
-			t.Errorf("%s: Read = %v, %v; want accepted = %v", name, got, err, tc.accepted)
+		for _, credential := range []kv.Credential{{}, {Token: kv.TokenID{Expires: 5, Nonce: 6}}} {
+			claims := Claims{kv.Identity{User: kv.Root, Generation: 3, Credential: credential}, time.UnixMilli(5)}
+			token, signer := tc.signer.Keys(users).New(claims)
+			got, key, err := tc.verifier.Keys(users).Read(token)
+			if (err == nil && got == claims && key == signer) != tc.accepted {
+				t.Errorf("%s: Read = %v, %v; want accepted = %v", name, got, err, tc.accepted)
+			}
+			if tc.verifier.Lacks(signer) == tc.accepted {
+				t.Errorf("%s: Lacks disagrees with Read", name)
+			}
 		}
 	}
 }

@@ -11,6 +11,7 @@ import (
 	"paxos/internal/base/budget"
 	"paxos/internal/kv"
 	"paxos/internal/node/serve"
+	"paxos/internal/security/tokens"
 	"paxos/internal/store"
 	"paxos/internal/store/query"
 	"paxos/paxos"
@@ -28,9 +29,18 @@ const (
 // events that the user may read.
 type feeds struct {
 	mu     sync.Mutex
-	byUser map[kv.Identity]*feed
+	byUser map[feedUser]*feed
 	count  int // the number of watchers in all feeds
 }
+
+// feedUser is what the watchers of a feed have in common. It has all that a learner checks, so that the end of a
+// credential ends exactly the watchers that rest on it.
+type feedUser struct {
+	kv.Identity
+	tokenKey tokens.KeyID
+}
+
+func feedUserOf(by store.Caller) feedUser { return feedUser{by.Identity, by.TokenKey} }
 
 // A feed polls a learner for all events, keeps the recent ones, and queues the watchers that they affect, so that each
 // watcher's goroutine delivers them. It never waits for a watcher: a slow watcher reads the history at a learner until
@@ -40,7 +50,7 @@ type feeds struct {
 // watchers want (see wanted.go).
 type feed struct {
 	store *Store
-	user  kv.Identity
+	user  feedUser
 	ctx   context.Context // ends with the feed
 	stop  context.CancelFunc
 	sets  int // the number of WatchSets (the watchers that one goroutine serves) that use the feed; guarded by feeds.mu
@@ -88,12 +98,12 @@ type watcherGroup struct {
 func (s *Store) joinFeed(by store.Caller, after *query.Answer) *feed {
 	s.feeds.mu.Lock()
 	defer s.feeds.mu.Unlock()
-	f := s.feeds.byUser[by.Identity]
+	f := s.feeds.byUser[feedUserOf(by)]
 	if f == nil {
 		ctx, stop := context.WithCancel(s.node.Life)
 		f = &feed{
 			store:         s,
-			user:          by.Identity,
+			user:          feedUserOf(by),
 			ctx:           ctx,
 			learner:       after.Source.Learner,
 			stop:          stop,
@@ -107,7 +117,7 @@ func (s *Store) joinFeed(by store.Caller, after *query.Answer) *feed {
 			ranges:        map[kv.Span]*watcherGroup{},
 			waiting:       map[*WatchSet]bool{},
 		}
-		s.feeds.byUser[by.Identity] = f
+		s.feeds.byUser[f.user] = f
 		go f.run()
 	}
 	f.sets++

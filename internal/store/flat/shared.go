@@ -67,7 +67,7 @@ func (s *Store) ask(ctx context.Context, by store.Caller, fresh Freshness, q *qu
 	}
 	// Release the memory of the ticket's previous answer.
 	t.DropAnswer()
-	options.by = store.Caller{Identity: by.Identity, Token: by.Token} // learners get only these fields
+	options.by = store.Caller{Identity: by.Identity, Token: by.Token, TokenKey: by.TokenKey} // all that learners get
 	key := readKey{options, string(q.Append(nil)), t != nil}
 	read := s.shared.join(key, &s.node.Budget, t.Caller())
 	if read == nil { // nobody can join this read, so it needs no goroutine and no ticket of its own

@@ -81,7 +81,7 @@ func newStore(n *store.Node, o Options) *Store {
 	s := &Store{Options: o, node: n, limits: n.Limits()}
 	s.renewals.queues = map[kv.Identity][]*renewal{}
 	s.shared.next = map[readKey]*sharedRead{}
-	s.feeds.byUser = map[kv.Identity]*feed{}
+	s.feeds.byUser = map[feedUser]*feed{}
 	return s
 }
 
@@ -366,7 +366,7 @@ func NewLeaseID() kv.LeaseID { return kv.LeaseID(random.ID()>>2 | 1<<62) }
 func (s *Store) Login(ctx context.Context, origin store.Caller, proof store.Credentials) (login store.Login, _ error) {
 	defer budget.TimingOf(ctx).Begin().End(timing.Learner)
 	err := s.retry(ctx, isTemporary, func(time.Duration) (err error) {
-		login, err = s.Logins.NewToken(ctx, proof, 0)
+		login, err = s.Logins.NewToken(ctx, proof, store.SharedToken)
 		return err
 	})
 	s.auditLogin(origin.As(login), proof, err)

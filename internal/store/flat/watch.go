@@ -148,11 +148,10 @@ func (s *WatchSet) Add(ctx context.Context, by store.Caller, watch Watch) (*Watc
 	if err != nil {
 		return nil, 0, err
 	}
-	// All watchers of a set share the feed of one user. The same caller has another identity only if logins were turned
-	// on or off.
-	if s.feed != nil && s.feed.user != by.Identity {
-		return nil, 0, &serve.Error{Code: kv.FailUnauthenticated, Detail: "users were enabled or disabled during the " +
-			"watch"}
+	// All watchers of a set share the feed of one user. The same caller has another identity only if it has had to log
+	// in again.
+	if s.feed != nil && s.feed.user != feedUserOf(by) {
+		return nil, 0, &serve.Error{Code: kv.FailUnauthenticated, Detail: "the login has changed during the watch"}
 	}
 	// Reserve the watcher's memory in the caller's name. Refuse the watch if there is no room now.
 	s.open.Caller = by.Name()

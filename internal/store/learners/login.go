@@ -10,6 +10,7 @@ import (
 	"paxos/client/api"
 	"paxos/internal/kv"
 	"paxos/internal/node/serve"
+	"paxos/internal/security/tokens"
 	"paxos/internal/store"
 	"paxos/internal/store/storehttp"
 )
@@ -26,26 +27,36 @@ func (c *Client) Login(ctx context.Context, proof store.Credentials, ttl time.Du
 	case proof.Token != "":
 	case proof.Certificate != "":
 		r.header.Set(storehttp.HeaderCertificate, url.PathEscape(proof.Certificate))
+		r.header.Set(storehttp.HeaderStamp, proof.Stamp.String())
 	case proof.HasPassword():
 		(&http.Request{Header: r.header}).SetBasicAuth(proof.Name, proof.Password)
 		timeout = min(passwordTimeouts*timeout, serve.MaxTimeout)
 	}
-	var login api.Login
-	isAbandoned := false
+	var answer api.Login
 	err := c.ask(ctx, askOptions{timeout: timeout}, func(at attempt) error {
 		response, err := c.fetchOne(ctx, at, r)
 		if err != nil {
-			isAbandoned = ctx.Err() != nil && isTimeout(err)
 			return err
 		}
-		return json.Unmarshal(response.Body, &login)
+		return json.Unmarshal(response.Body, &answer)
 	})
-	if isAbandoned && serve.CodeOf(err) == serve.Behind { // only an earlier learner was behind: see store.MayBeAGuess
-		err = serve.NewError(serve.NoLearner, "no learner has checked the login in time", "try again")
-	}
-	if err != nil || !login.Enabled {
+	if err != nil || !answer.Enabled {
 		return store.Login{}, err
 	}
-	return store.Login{Identity: kv.Identity{User: login.User, Generation: uint64(login.Generation)}, Root: login.Root,
-		Token: login.Token, Until: login.Expires}, nil
+	login := store.Login{
+		Identity:      kv.Identity{User: answer.User, Generation: uint64(answer.Generation)},
+		Root:          answer.Root,
+		Token:         answer.Token,
+		Until:         answer.Expires,
+		Key:           tokens.KeyID(answer.KeyID),
+		FromToken:     proof.Token != "",
+		IsOldPassword: answer.OldPassword,
+	}
+	if claims, err := tokens.Unverified(answer.Token); err == nil { // a locked learner answers without a real token
+		login.Credential = claims.Credential
+	}
+	if proof.Certificate != "" { // below paxos.CredentialsVersion the token lacks this, and a watch may last longer
+		login.Credential.Certificate = proof.Stamp.Key
+	}
+	return login, nil
 }

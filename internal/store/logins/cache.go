@@ -16,6 +16,7 @@ import (
 	"paxos/internal/kv"
 	"paxos/internal/node/serve"
 	"paxos/internal/store"
+	"paxos/paxos"
 )
 
 const (
@@ -30,6 +31,12 @@ const (
 
 type digest [sha256.Size]byte
 
+// entry is a cached login.
+type entry struct {
+	store.Login
+	version paxos.Number // of the cluster; a token of a higher version names more of its credential
+}
+
 // Cache remembers logins. Its methods may be called concurrently.
 type Cache struct {
 	node      *store.Node
@@ -42,8 +49,8 @@ type Cache struct {
 	answeredChecks atomic.Uint64 // the number of checks that a learner has answered
 
 	mu            sync.RWMutex
-	known         map[digest]store.Login // includes expired logins, whose passwords were right
-	disabledUntil time.Time              // until then the store is assumed to need no users
+	known         map[digest]entry // includes logins that are no longer current, whose passwords were right
+	disabledUntil time.Time        // until then the store is assumed to need no users
 }
 
 // New makes an empty cache.
@@ -54,7 +61,7 @@ func New(n *store.Node, a store.Authority) *Cache {
 		salt:      rand.Text(),
 		limiter:   newLimiter(),
 		checking:  semaphore.NewWeighted(1),
-		known:     map[digest]store.Login{},
+		known:     map[digest]entry{},
 	}
 }
 
@@ -63,11 +70,17 @@ func (c *Cache) digestOf(proof store.Credentials) digest {
 	for _, part := range [...]string{c.salt, proof.Token, proof.Certificate, proof.Name, proof.Password, proof.Host} {
 		b = codec.PutBytes(b, part)
 	}
-	return sha256.Sum256(b)
+	return sha256.Sum256(codec.PutUint(append(b, proof.Stamp.Key[:]...), proof.Stamp.Issued))
+}
+
+// IsCurrent is store.Node.IsCurrent, for a stream that keeps its login.
+func (c *Cache) IsCurrent(login *store.Login, now time.Time) bool {
+	return c.node.IsCurrent(login, now)
 }
 
 // Known returns the cached login for the credentials, and reports whether it may be used without asking a learner.
-// While the store needs no users, that is the zero Login. If known is false and the login has a user, it has expired.
+// While the store needs no users, that is the zero Login. If known is false and the login has a user, it is no longer
+// current.
 func (c *Cache) Known(proof store.Credentials) (login store.Login, known bool) {
 	if proof == (store.Credentials{}) {
 		return store.Login{}, !c.node.UsersSeen.Load() && !c.node.NeedsUsers()
@@ -75,8 +88,8 @@ func (c *Cache) Known(proof store.Credentials) (login store.Login, known bool) {
 	key, now := c.digestOf(proof), time.Now()
 	c.mu.RLock()
 	defer c.mu.RUnlock()
-	if login, found := c.known[key]; found {
-		return login, now.Before(login.Until)
+	if e, found := c.known[key]; found {
+		return e.Login, c.IsCurrent(&e.Login, now) && e.version == c.node.Version()
 	}
 	return store.Login{}, now.Before(c.disabledUntil)
 }
@@ -86,11 +99,11 @@ func (c *Cache) Login(ctx context.Context, proof store.Credentials) (store.Login
 	if login, known := c.Known(proof); known {
 		return login, nil
 	}
-	return c.checkLimited(ctx, proof, func() (store.Login, error) {
+	return c.checkLimited(ctx, proof, func(ctx context.Context) (store.Login, error) {
 		if login, known := c.Known(proof); known {
 			return login, nil
 		}
-		login, err := c.authority.Login(ctx, proof, 0)
+		login, err := c.authority.Login(ctx, proof, store.SharedToken)
 		if err == nil {
 			c.remember(proof, login)
 		}
@@ -100,9 +113,15 @@ func (c *Cache) Login(ctx context.Context, proof store.Credentials) (store.Login
 
 // NewToken checks credentials without the cache, and returns a login whose token is valid for ttl.
 func (c *Cache) NewToken(ctx context.Context, proof store.Credentials, ttl time.Duration) (store.Login, error) {
-	login, err := c.checkLimited(ctx, proof, func() (store.Login, error) { return c.authority.Login(ctx, proof, ttl) })
+	login, err := c.checkLimited(ctx, proof, func(ctx context.Context) (store.Login, error) {
+		return c.authority.Login(ctx, proof, ttl)
+	})
 	if login.User != "" && proof.HasPassword() {
-		c.remember(proof, login)
+		cached := login
+		if login.Credential.Token != (kv.TokenID{}) { // a logout must not disturb the callers with the password
+			cached.Until = time.Time{}
+		}
+		c.remember(proof, cached)
 	}
 	if login.User != "" { // otherwise the new token would count as anonymous
 		c.mu.Lock()
@@ -124,10 +143,12 @@ func (c *Cache) Refuses(proof store.Credentials) bool {
 }
 
 // checkLimited calls check, unless Refuses is true. It runs one password check at a time, and counts wrong passwords.
+// A check that has begun is finished even if its caller gives up. So a guess is always counted, and a right password
+// never is: the caller's next attempt finds it in the cache.
 func (c *Cache) checkLimited(ctx context.Context, proof store.Credentials,
-	check func() (store.Login, error)) (store.Login, error) {
+	check func(context.Context) (store.Login, error)) (store.Login, error) {
 	if !proof.HasPassword() || proof.Host == "" {
-		return check()
+		return check(ctx)
 	}
 	if cached, _ := c.Known(proof); cached.User == "" { // a password that was right does not queue behind guesses
 		if c.Refuses(proof) || !c.awaitTurn(ctx) {
@@ -138,14 +159,16 @@ func (c *Cache) checkLimited(ctx context.Context, proof store.Credentials,
 			return store.Login{}, store.TooManyPasswords()
 		}
 	}
-	login, err := check()
+	ctx, cancel := c.node.WhileRunning(context.WithoutCancel(ctx))
+	defer cancel()
+	login, err := check(ctx)
 	if err == nil || store.IsUnauthenticated(err) {
 		c.answeredChecks.Add(1)
 	}
 	if store.IsUnauthenticated(err) {
 		c.Forget(proof)
 	}
-	if store.MayBeAGuess(err, ctx.Err() != nil) {
+	if store.MayBeAGuess(err) {
 		c.limiter.countWrong(proof, c.digestOf(proof))
 	}
 	return login, err
@@ -187,7 +210,7 @@ func (c *Cache) remember(proof store.Credentials, login store.Login) {
 	if proof.Token == "" {
 		login.Until = login.Until.Add(-renewBefore)
 	}
-	c.known[key] = login
+	c.known[key] = entry{login, c.node.Version()}
 }
 
 // Forget makes the next call with these credentials ask the authority again. Call it when the store has refused their
@@ -214,6 +237,8 @@ func (c *Cache) ForgetChanged(command any) {
 		c.ForgetUser(command.Name)
 	case kv.ChangePassword:
 		c.ForgetUser(command.Name)
+	case kv.EndToken:
+		c.ForgetUser(command.User)
 	}
 }
 
@@ -225,6 +250,6 @@ func (c *Cache) ForgetCaller(by store.Caller) {
 func (c *Cache) forgetAll(matches func(store.Login) bool) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	maps.DeleteFunc(c.known, func(_ digest, login store.Login) bool { return matches(login) })
+	maps.DeleteFunc(c.known, func(_ digest, e entry) bool { return matches(e.Login) })
 	c.disabledUntil = time.Time{}
 }

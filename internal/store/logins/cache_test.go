@@ -14,6 +14,7 @@ import (
 	"paxos/internal/node/serve"
 	"paxos/internal/store"
 	"paxos/internal/store/storeconfig"
+	"paxos/paxos"
 	"paxos/test/support/testutil"
 )
 
@@ -43,7 +44,11 @@ func (a *fakeAuthority) Login(ctx context.Context, c store.Credentials, _ time.D
 func withCache(t *testing.T, test func(*testing.T, *Cache, *fakeAuthority)) {
 	synctest.Test(t, func(t *testing.T) {
 		a := &fakeAuthority{}
-		test(t, New(&store.Node{Settings: &storeconfig.Settings{Settings: &config.Settings{}}}, a), a)
+		test(t, New(&store.Node{
+			Node:     &serve.Node{Life: t.Context()},
+			Settings: &storeconfig.Settings{Settings: &config.Settings{}},
+			Version:  func() paxos.Number { return paxos.Reads },
+		}, a), a)
 	})
 }
 
@@ -108,15 +113,24 @@ func TestALoginIsRenewedWhileOthersGuess(t *testing.T) {
 	})
 }
 
-func TestAbandonedLoginCountsAsAWrongPassword(t *testing.T) {
+func TestAbandonedLoginCountsByItsResult(t *testing.T) {
 	withCache(t, func(t *testing.T, c *Cache, a *fakeAuthority) {
-		for i := range 100 {
+		abandon := func(name, password string) {
 			ctx, cancel := context.WithTimeout(t.Context(), time.Microsecond)
-			_, _ = c.Login(ctx, store.Credentials{Name: "ann", Password: fmt.Sprint(i), Host: hostA})
-			cancel()
+			defer cancel()
+			_, _ = c.Login(ctx, store.Credentials{Name: name, Password: password, Host: hostA})
+		}
+		for range 100 {
+			abandon("ann", rightPassword)
+		}
+		if err := tryLogin(c, "ann", rightPassword, hostA); err != nil || a.calls.Swap(0) != 1 {
+			t.Errorf("the right password was not checked once and cached: %v", err)
+		}
+		for i := range 100 {
+			abandon("bob", fmt.Sprint(i))
 		}
 		if got := int(a.calls.Load()); got != nameLimit.burst {
-			t.Errorf("%d passwords were checked, want %d", got, nameLimit.burst)
+			t.Errorf("%d wrong passwords were checked, want %d", got, nameLimit.burst)
 		}
 	})
 }

@@ -24,6 +24,8 @@ import (
 const (
 	// HeaderCertificate tells a learner whose certificate a client service has verified.
 	HeaderCertificate = "Paxos-Certificate"
+	// HeaderStamp adds the certs.Stamp of that certificate.
+	HeaderStamp = "Paxos-Certificate-Stamp"
 	// HeaderCaller tells a learner from which address a client service got a request, so that the learner can queue
 	// callers fairly. It is "-" for the request of a user.
 	HeaderCaller = "Paxos-Caller"
@@ -46,7 +48,7 @@ func Credentials(authorization, address string, peer certs.Names) store.Credenti
 	case authorization == "" && peer.Operator != "":
 		return store.Credentials{Certificate: kv.Root}
 	case authorization == "":
-		return store.Credentials{Certificate: peer.User}
+		return store.Credentials{Certificate: peer.User, Stamp: peer.Stamp}
 	case strings.EqualFold(scheme, "Basic"):
 		if b, err := base64.StdEncoding.DecodeString(text); err == nil {
 			if name, password, ok := strings.Cut(string(b), ":"); ok {
@@ -87,6 +89,9 @@ var statuses = map[serve.Code]int{
 	kv.FailLeaseExists:     http.StatusConflict,
 	kv.FailUserExists:      http.StatusConflict,
 	kv.FailRoleExists:      http.StatusConflict,
+	kv.FailNotRevocable:    http.StatusConflict,
+	kv.FailTwoPasswords:    http.StatusConflict,
+	kv.FailEndedTokens:     http.StatusConflict,
 	kv.FailLockedOut:       http.StatusConflict,
 	kv.FailRootNeeded:      http.StatusConflict,
 	kv.FailVersion:         http.StatusConflict,

@@ -15,6 +15,7 @@ import (
 	"paxos/internal/base/budget"
 	"paxos/internal/base/timing"
 	"paxos/internal/node/httpio"
+	"paxos/internal/security/certs"
 	"paxos/internal/store"
 	"paxos/internal/store/logins"
 	"paxos/internal/store/storehttp"
@@ -28,7 +29,7 @@ func CredentialsOf(r *http.Request) store.Credentials {
 	peer := httpio.Peer(r.Context())
 	name, err := url.PathUnescape(r.Header.Get(storehttp.HeaderCertificate))
 	if err == nil && name != "" && peer.HasRole(paxos.ClientRole) {
-		return store.Credentials{Certificate: name}
+		return store.Credentials{Certificate: name, Stamp: certs.ParseStamp(r.Header.Get(storehttp.HeaderStamp))}
 	}
 	values := r.Header.Values(api.HeaderAuthorization)
 	if len(values) == 0 {
@@ -99,13 +100,17 @@ func setCaller(c *gin.Context, identified caller) {
 }
 
 // RetryableLoginError handles a request whose login the store has refused. If that login may be out of date, it drops
-// the login from the cache and returns store.LoginEnded, which invites a retry. It returns nil if a retry cannot help.
+// the login from the cache and logs in again. It returns the refusal of that login, or else store.LoginEnded, which
+// invites a retry. It returns nil if the login was not out of date.
 func RetryableLoginError(c *gin.Context) error {
 	identified, found := c.Request.Context().Value(callerKey{}).(*caller)
 	if !found || !identified.unchecked || identified.proof == (store.Credentials{}) {
 		return nil
 	}
 	identified.logins.Forget(identified.proof)
+	if _, err := identified.logins.Login(c.Request.Context(), identified.proof); store.IsUnauthenticated(err) {
+		return err
+	}
 	return store.LoginEnded()
 }
 
@@ -144,7 +149,7 @@ func (s *StreamCaller) Caller(ctx context.Context, cache *logins.Cache, now time
 		cache.Forget(s.Credentials)
 		s.login = store.Login{}
 	}
-	if !now.Before(s.login.Until) {
+	if !cache.IsCurrent(&s.login, now) {
 		var err error
 		if s.login, err = cache.Login(ctx, s.Credentials); err != nil {
 			return s.Origin.As(store.Login{}), err

@@ -19,9 +19,16 @@ func loginJSON(l store.Login) api.Login {
 	if l.User == "" {
 		return api.Login{}
 	}
-	return api.Login{Enabled: true, User: l.User, Generation: paxos.Number(l.Generation), Root: l.Root,
-		Token:   l.Token,
-		Expires: l.Until.UTC()}
+	return api.Login{
+		Enabled:     true,
+		User:        l.User,
+		Generation:  paxos.Number(l.Generation),
+		Root:        l.Root,
+		Token:       l.Token,
+		Expires:     l.Until.UTC(),
+		KeyID:       paxos.Number(l.Key),
+		OldPassword: l.IsOldPassword,
+	}
 }
 
 // parseTTL parses the lifetime of a login; 0 stands for the default.
@@ -95,6 +102,9 @@ func (e *Endpoint) PostLogin(c *gin.Context) error {
 	ttl, err := parseTTL(c)
 	if err != nil {
 		return err
+	}
+	if ttl == store.SharedToken && !e.IsForwarded(c) { // only a client service asks for a shared token
+		ttl = store.DefaultTTL
 	}
 	proof := CredentialsOf(c.Request)
 	// A client service logs in for many users, and limits their wrong passwords itself, so a learner does not limit it

@@ -145,4 +145,4 @@ type discardNetwork struct{}
 func (discardNetwork) Send([]paxos.Envelope) {}
 
 // Tokens is store.Node.Tokens for a node without gossip.
-func Tokens() tokens.Source { return tokens.Source{Version: paxos.Reads, Secrets: [][]byte{nil}} }
+func Tokens() tokens.Source { return tokens.Source{Secrets: [][]byte{nil}} }

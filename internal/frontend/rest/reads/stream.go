@@ -146,11 +146,11 @@ const maxCachedTokens = 1000
 // again.
 func (s *readStream) callerOf(token []byte) (store.Caller, error) {
 	login, known := s.logins[string(token)]
-	if !known || !s.stream.Now.Before(login.Until) {
+	if !known || !s.server.reader.IsCurrent(&login, s.stream.Now) {
 		proof := s.stream.Caller.Origin.ForwardedCredentials(store.Credentials{Token: string(token)})
 		users, err := s.server.reader.Users(s.stream.Context)
 		if err == nil {
-			login, err = s.server.reader.LoginAmong(s.stream.Context, users, proof, 0)
+			login, err = s.server.reader.LoginAmong(s.stream.Context, users, proof, store.SharedToken)
 		}
 		if err != nil {
 			return store.Caller{}, err

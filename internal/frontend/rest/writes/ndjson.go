@@ -218,6 +218,10 @@ func (r *ndjsonRequest) submitLine(text []byte) {
 
 // start submits the command of the current line.
 func (r *ndjsonRequest) start(c *pendingCommand) {
+	if err := r.server.Node.CheckToken(r.caller); err != nil { // the request may outlast its token
+		r.refuse(err, c.namedKey())
+		return
+	}
 	c.line, c.lineKey, c.Results = r.in.Line(), c.namedKey(), r.results
 	if r.addValueHint && c.write == nil && c.Key != "" {
 		c.hint, r.addValueHint = valueHint, false

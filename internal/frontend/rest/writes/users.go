@@ -1,7 +1,6 @@
 package writes
 
 import (
-	"errors"
 	"net/http"
 
 	"github.com/gin-gonic/gin"
@@ -14,21 +13,29 @@ import (
 	"paxos/internal/store/storeio"
 )
 
+// changeUsers submits a change of users, and answers the request.
 func (s *Server) changeUsers(c *gin.Context, command any) error {
 	call, err := s.parseUnconditional(c, "")
 	if err != nil {
 		return err
 	}
+	result, err := s.submitChange(c, call, command)
+	if err != nil {
+		return err
+	}
+	return storeio.Reply(c, http.StatusOK, api.UsersChanged{Command: s.commandInfo(result.Command)})
+}
+
+func (s *Server) submitChange(c *gin.Context, call store.Call, command any) (store.CommandResult, error) {
 	prepared, err := s.Node.PrepareChange(command)
 	if err != nil {
-		return err
+		return store.CommandResult{}, err
 	}
 	result, err := s.store.Do(c.Request.Context(), call, prepared)
-	if err != nil {
-		return err
+	if err == nil {
+		s.Logins.ForgetChanged(command)
 	}
-	s.Logins.ForgetChanged(command)
-	return storeio.Reply(c, http.StatusOK, api.UsersChanged{Command: s.commandInfo(result.Command)})
+	return result, err
 }
 
 // EnableUsers answers POST /auth/enable.
@@ -36,58 +43,6 @@ func (s *Server) EnableUsers(c *gin.Context) error { return s.changeUsers(c, sto
 
 // DisableUsers answers POST /auth/disable.
 func (s *Server) DisableUsers(c *gin.Context) error { return s.changeUsers(c, kv.DisableUsers{}) }
-
-const passwordHint = `for example {"password": "…"}, or {"no_password": true} for a user with a certificate`
-
-// passwordHash reads a password from the body, and returns its hash, or "" for no_password.
-func passwordHash(c *gin.Context) (string, error) {
-	var request struct {
-		Password   string `json:"password"`
-		NoPassword bool   `json:"no_password"`
-	}
-	if err := httpio.ReadJSON(c, httpbase.SmallRequestBytes, &request, passwordHint); err != nil {
-		return "", err
-	}
-	switch {
-	case request.NoPassword == (request.Password != ""):
-		return "", httpio.BadRequest(errors.New("exactly one of password and no_password is needed"), passwordHint)
-	case request.NoPassword:
-		return "", nil
-	}
-	return store.HashPassword(c.Request.Context(), request.Password)
-}
-
-// setPassword answers a request whose body has a user's password.
-func (s *Server) setPassword(c *gin.Context, command func(name, hash string) any) error {
-	name, err := storeio.UserName(c, "name")
-	if err != nil {
-		return err
-	}
-	// The state machine would also refuse a caller who is not root, but only after the costly hash.
-	if caller := storeio.CallerOf(c); caller.Token != "" {
-		login, _ := s.Logins.NewToken(c.Request.Context(), store.Credentials{Token: caller.Token}, 0)
-		if login.User != "" && !login.Root {
-			denied := store.FailureError(kv.NotRoot(login.User))
-			s.store.AuditRefusal(caller, kv.Encode(command(name, "")), denied)
-			return denied
-		}
-	}
-	hash, err := passwordHash(c)
-	if err != nil {
-		return err
-	}
-	return s.changeUsers(c, command(name, hash))
-}
-
-// PutUser answers PUT /auth/users/NAME.
-func (s *Server) PutUser(c *gin.Context) error {
-	return s.setPassword(c, func(name, hash string) any { return kv.AddUser{Name: name, Hash: hash} })
-}
-
-// PutPassword answers PUT /auth/users/NAME/password.
-func (s *Server) PutPassword(c *gin.Context) error {
-	return s.setPassword(c, func(name, hash string) any { return kv.ChangePassword{Name: name, Hash: hash} })
-}
 
 // nameHandler returns the handler of a command whose only argument is the name in the path.
 func (s *Server) nameHandler(command func(name string) any) httpio.Handler {
