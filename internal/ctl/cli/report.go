@@ -112,7 +112,8 @@ func (env *Env) authHint(cmd *cobra.Command, err error) string {
 	case p.Kind() == kv.FailRootNeeded && cmd.Name() != "enable":
 		return "nothing was changed; that is possible only after paxosctl auth disable"
 	case p.Kind() == kv.FailDenied && cmd.Name() == "passwd":
-		return "nothing was changed; setting a password needs the role root, also for your own"
+		return "nothing was changed; setting a password needs the role root; to set your own, give the current one " +
+			"with --user NAME"
 	}
 	return ""
 }

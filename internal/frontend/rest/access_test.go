@@ -6,6 +6,7 @@ import (
 	"crypto/rand"
 	"crypto/tls"
 	"crypto/x509"
+	"encoding/base64"
 	"encoding/json"
 	"fmt"
 	"io"
@@ -166,6 +167,9 @@ func accessRequest(t *testing.T, n *testNode, route routeKey, outcome string) *h
 	}[route.Path], strings.ReplaceAll(e.path, "#", rand.Text()), route.Path)
 	if route == (routeKey{Method: "PUT", Path: "/quotas/*key"}) {
 		e.body = `{"bytes":"1024"}` // the example is invalid, and would be refused before the rights are checked
+	}
+	if route.Path == "/auth/revoke" { // likewise
+		e.body = `{"certificate":"` + base64.StdEncoding.EncodeToString(authority.New(t).User(t, "x").Leaf.Raw) + `"}`
 	}
 	r, err := http.NewRequest(route.Method, n.url+path, strings.NewReader(e.body))
 	testutil.Must(t, err)

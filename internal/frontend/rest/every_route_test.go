@@ -155,7 +155,7 @@ func TestStuckLoopIsReportedOnEveryRoute(t *testing.T) {
 		for _, route := range n.routes {
 			switch route.Path {
 			case "/livez", "/metrics", "/gossip/nodes", "/gossip", "/openapi.yaml", "/configured", "/retire",
-				"/lower-tls", "/repair", "/slow":
+				"/lower-tls", "/repair", "/slow", "/auth/logout", "/auth/revoke":
 				continue // these do not use the loop, or refuse before they reach it
 			}
 			if route.Method == http.MethodHead || strings.HasPrefix(route.Path, "/ui") {

@@ -59,7 +59,7 @@ func NamesIn(c *x509.Certificate, cluster string) Names {
 	if !hasScheme {
 		names.User = c.Subject.CommonName
 	}
-	if names.User != "" {
+	if names.User != "" && c.SerialNumber != nil { // a template has no stamp
 		names.Stamp = stampOf(c)
 	}
 	return names

@@ -51,11 +51,11 @@ func (h *Host) Paxosctl(args ...string) Result {
 }
 
 // paxosctl returns a function that runs a command at the address from. It adds the flags for the endpoints and TLS,
-// unless the command only reads files.
+// unless the command needs nothing but its files.
 func (c *Cluster) paxosctl(from netip.Addr, endpoints []*Host, clockAhead time.Duration,
 	args []string) func(context.Context) Result {
 	var flags []string
-	readsFiles := len(args) > 1 && args[0] == "backup" &&
+	readsFiles := args[0] == "logout" || len(args) > 1 && args[0] == "backup" &&
 		slices.Contains([]string{"show", "verify"}, args[1])
 	hasEndpoints := slices.ContainsFunc(args, func(arg string) bool { return strings.HasPrefix(arg, "--endpoints") })
 	if !readsFiles && !hasEndpoints {
