@@ -145,11 +145,11 @@ func (ch *change) build() bool {
 		ch.txn.Then = append(ch.txn.Then, kv.Op{Increment: &ch.increment})
 	case kindDelete:
 		noPutOptions = !ch.hasLease && !ch.keepLease
-		span, err := txnConverter.Span(ch.span)
-		if err != nil || span.End != "" && (ch.match != matchAny || ch.mustBeAbsent) {
+		del, err := txnConverter.Delete(&DeleteOp{KeySpan: ch.span, Prev: ch.wantPrev})
+		if err != nil || del.End != "" && (ch.match != matchAny || ch.mustBeAbsent) {
 			return false
 		}
-		key, ch.del = kv.Span{Key: span.Key}, kv.Delete{Span: span, Prev: ch.wantPrev}
+		key, ch.del = kv.Span{Key: del.Key}, del
 		ch.txn.Then = append(ch.txn.Then, kv.Op{Delete: &ch.del})
 	case kindTxn:
 		t, err := txnConverter.Txn(&ch.input)
@@ -274,10 +274,7 @@ func (ch *change) toHTTP(req *request) (err error) {
 		req.header.Set("Content-Type", "application/octet-stream")
 		return nil
 	case kindDelete:
-		path, query, err := pathAndQuery(ch.span)
-		req.method, req.path = http.MethodDelete, path
-		maps.Copy(req.query, query)
-		return err
+		return ch.deleteToHTTP(req)
 	case kindSwap:
 		in := map[string]any{}
 		textOrBytes(in, "old", ch.old)
@@ -286,6 +283,9 @@ func (ch *change) toHTTP(req *request) (err error) {
 	case kindIncrement:
 		req.path, text = "/kv/"+escapeKey(ch.key), map[string]any{"increment": strconv.FormatInt(ch.delta, 10)}
 	case kindTxn:
+		if err := kvjson.CheckDeletes(&ch.input); err != nil {
+			return &callError{ErrBadRequest, err}
+		}
 		req.path, text = "/txn", ch.input.Shown()
 	}
 	req.method = http.MethodPost
@@ -293,6 +293,22 @@ func (ch *change) toHTTP(req *request) (err error) {
 		return &callError{ErrBadRequest, err}
 	}
 	return nil
+}
+
+// deleteToHTTP is toHTTP for a delete. It refuses an unconfirmed delete of all keys without asking the service, and
+// sends the word all only where it is needed.
+func (ch *change) deleteToHTTP(req *request) error {
+	if span, err := txnConverter.Span(ch.span); err == nil {
+		if err = kvjson.CheckDelete(span, false); err != nil && !ch.all {
+			return &callError{ErrBadRequest, err}
+		} else if err != nil {
+			req.query.Set("all", "")
+		}
+	}
+	path, query, err := pathAndQuery(ch.span)
+	req.method, req.path = http.MethodDelete, path
+	maps.Copy(req.query, query)
+	return err
 }
 
 // textOrBytes stores value in a JSON object: under name if it is UTF-8, and otherwise under name_base64.

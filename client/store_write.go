@@ -12,11 +12,12 @@ import (
 	"unicode/utf8"
 
 	"paxos/internal/kv"
+	"paxos/internal/kvjson"
 	"paxos/paxos"
 )
 
 // WriteOption configures a write of the store. See [Key], [WithoutKey], [WithLease], [KeepLease],
-// [WithTTL], [WithPrev], [IfRevision], [IfExists], [IfMissing] and [Fenced].
+// [WithTTL], [WithPrev], [WithAll], [IfRevision], [IfExists], [IfMissing] and [Fenced].
 type WriteOption interface{ write(*writeOptions) }
 
 // writeOptions holds the options of a write.
@@ -31,6 +32,7 @@ type writeOptions struct {
 	ttl          *time.Duration
 	keepOld      *time.Duration
 	wantPrev     bool
+	all          bool // WithAll was given
 	match        matchKind
 	modRevision  uint64 // for matchRevision
 	mustBeAbsent bool
@@ -73,6 +75,11 @@ func WithTTL(ttl time.Duration) WriteOption {
 
 // WithPrev makes a put or a delete return the previous keys and values in [Written.Prev].
 func WithPrev() WriteOption { return writeOption(func(w *writeOptions) { w.wantPrev = true }) }
+
+// WithAll lets [Client.DeletePrefix] take an empty prefix, and [Client.DeleteRange] a range with an empty key. Without
+// it they return [ErrBadRequest], because they might remove all keys. In a transaction, set the field All of the
+// [DeleteOp] instead.
+func WithAll() WriteOption { return writeOption(func(w *writeOptions) { w.all = true }) }
 
 // IfRevision writes only if the key was last changed at revision mod. Otherwise the write returns [ErrConflict].
 func IfRevision[N ~uint64](mod N) WriteOption {
@@ -216,12 +223,12 @@ func (c *Client) Delete(ctx context.Context, key string, opts ...WriteOption) (W
 	return c.DeleteRange(ctx, One(key), opts...)
 }
 
-// DeletePrefix removes the keys that begin with prefix, in one revision. An empty prefix removes all keys.
+// DeletePrefix removes the keys that begin with prefix, in one revision. An empty prefix needs [WithAll].
 func (c *Client) DeletePrefix(ctx context.Context, prefix string, opts ...WriteOption) (Written, error) {
 	return c.DeleteRange(ctx, Prefix(prefix), opts...)
 }
 
-// DeleteRange removes the keys of a span, in one revision.
+// DeleteRange removes the keys of a span, in one revision. A span without a lower bound needs [WithAll].
 func (c *Client) DeleteRange(ctx context.Context, span KeySpan, opts ...WriteOption) (w Written, err error) {
 	if _, _, err := pathAndQuery(span); err != nil {
 		return w, err
@@ -289,6 +296,11 @@ func (c *Client) Txn(ctx context.Context, txn Txn, opts ...WriteOption) (w Writt
 
 // TxnJSON is like [Client.Txn], but takes the JSON body of POST /txn.
 func (c *Client) TxnJSON(ctx context.Context, txn json.RawMessage, opts ...WriteOption) (w Written, err error) {
+	var decoded Txn
+	_ = json.Unmarshal(txn, &decoded) // the service explains what is malformed
+	if err := kvjson.CheckDeletes(&decoded); err != nil {
+		return w, &callError{ErrBadRequest, err}
+	}
 	err = c.write(ctx, writeRequest(http.MethodPost, "/txn", txn, opts), &w)
 	return w, err
 }

@@ -20,7 +20,7 @@ func ThenPut(key, bytes string) Operation {
 	return Operation{Put: &put}
 }
 
-// ThenDelete returns an operation that removes the keys of a span.
+// ThenDelete returns an operation that removes the keys of a span. For an empty prefix, see [WithAll].
 func ThenDelete(span KeySpan) Operation { return Operation{Delete: &DeleteOp{KeySpan: span}} }
 
 // ThenGet returns an operation that reads a span. It sees the transaction's earlier operations.

@@ -185,30 +185,14 @@ type PutOp struct {
 type DeleteOp struct {
 	KeySpan
 	Prev bool `json:"prev,omitempty"`
+	// All confirms an empty prefix, or a range with an empty Key. Without it such a delete is refused.
+	All bool `json:"all,omitempty"`
 }
 
-// UnmarshalJSON rejects a range without the field "key". It would delete all keys, and JavaScript
-// silently omits a field that is undefined. To delete all keys, send "key":"".
+// UnmarshalJSON rejects unknown fields.
 func (o *DeleteOp) UnmarshalJSON(b []byte) error {
-	var in struct {
-		Key       *string `json:"key"`
-		KeyBase64 Bytes   `json:"key_base64"`
-		EndBase64 Bytes   `json:"end_base64"`
-		Prefix    bool    `json:"prefix"`
-		End       string  `json:"end"`
-		Prev      bool    `json:"prev"`
-	}
-	if err := paxos.StrictJSON(b, &in); err != nil {
-		return err
-	}
-	*o = DeleteOp{KeySpan{KeyBase64: in.KeyBase64, Prefix: in.Prefix, End: in.End,
-		EndBase64: in.EndBase64}, in.Prev}
-	if in.Key != nil {
-		o.Key = *in.Key
-	} else if o.KeyBase64 == "" && (o.Prefix || o.End != "" || o.EndBase64 != "") {
-		return errors.New(`delete: the field "key" is missing; "" stands for all keys`)
-	}
-	return nil
+	type fields DeleteOp // lacks this method
+	return paxos.StrictJSON(b, (*fields)(o))
 }
 
 // RangeOp reads keys.

@@ -36,7 +36,7 @@ func checkAndDeleteKeys(t *testing.T, c *client.Client, after string, want map[s
 	if !maps.Equal(got, want) {
 		t.Errorf("after %s:\n got %q\nwant %q", after, got, want)
 	}
-	_, err := c.DeletePrefix(t.Context(), "")
+	_, err := c.DeletePrefix(t.Context(), "", client.WithAll())
 	testutil.Must(t, err)
 }
 
@@ -78,7 +78,7 @@ func TestBinaryKeysAndAnnotationsSurviveExportAndRestore(t *testing.T) {
 	for _, args := range []string{"all.jsonl", "all.csv", "a.jsonl --prefix a/", "l.jsonl --prefix l"} {
 		sb.mustRun(ExitOK, append([]string{"export"}, strings.Fields(args)...)...)
 	}
-	_, err = c.DeletePrefix(ctx, "")
+	_, err = c.DeletePrefix(ctx, "", client.WithAll())
 	testutil.Must(t, err)
 	for line, want := range map[string]map[string]string{
 		"import all.jsonl": all, "import all.csv": all, "import a.jsonl": underPrefixA,

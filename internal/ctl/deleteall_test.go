@@ -5,36 +5,34 @@ import (
 	"net/http"
 	"strings"
 	"testing"
-
-	"paxos/test/support/ports"
 )
 
-// A script passes an empty KEY if one of its variables is not set.
+// A script passes an empty KEY if one of its variables is not set. paxosctl refuses it without asking a node, and
+// sends the word all only where it is needed.
 func TestRangeDeleteOfEmptyKeyRequiresAll(t *testing.T) {
-	closed := ports.Closed(t)
-	for _, args := range [][]string{{"del", "--prefix", ""}, {"del", "", "--end", "m"}} {
-		if got := run(t.Context(), nil, append(args, "--endpoints", closed)...); got.code != ExitUsage ||
-			!strings.Contains(got.stderr, "--all") {
-			t.Errorf("%q: %v", args, got)
-		}
-	}
-	if got := run(t.Context(), strings.NewReader("\ndel --prefix \"\""), "txn", "--endpoints",
-		closed); got.code != ExitUsage || !strings.Contains(got.stderr, "--all") {
-		t.Errorf("txn: %v", got)
-	}
 	var request string
 	addr := startServer(t, func(w http.ResponseWriter, r *http.Request) {
 		body, _ := io.ReadAll(r.Body)
 		request = r.Method + " " + r.URL.Path + "?" + r.URL.RawQuery + " " + string(body)
 		_, _ = io.WriteString(w, `{"succeeded":true}`)
 	})
-	for want, args := range map[string][]string{
-		"DELETE /kv/?prefix=": {"del", "--prefix", "", "--all"}, "DELETE /kv/?end=m": {"del", "", "--end", "m", "--all"},
-		`{"delete":{"key":"","prefix":true}}`: {"txn"},
+	for _, x := range []struct{ line, input, wantRequest string }{
+		{line: "del --prefix ''"},
+		{line: "del '' --end m"},
+		{line: "txn", input: "\ndel --prefix ''"},
+		{line: "txn", input: `{"then":[{"append":{"key":"a","item":1e999}}],"else":[{"delete":{"prefix":true}}]}`},
+		{"del --prefix '' --all", "", "DELETE /kv/?all=&prefix="},
+		{"del '' --end m --all", "", "DELETE /kv/?all=&end=m"},
+		{"del a --end m --all", "", "DELETE /kv/a?end=m"},
+		{"txn", "\ndel --prefix '' --all", `{"delete":{"key":"","prefix":true,"all":true}}`},
 	} {
-		got := run(t.Context(), strings.NewReader("\ndel --prefix \"\" --all"), append(args, "--endpoints", addr)...)
-		if got.code != ExitOK || !strings.Contains(request, want) {
-			t.Errorf("%q: request = %s, want %s; %v", args, request, want, got)
+		request = ""
+		args := strings.Split(strings.ReplaceAll(x.line, "''", "")+" --endpoints "+addr, " ")
+		got := run(t.Context(), strings.NewReader(x.input), args...)
+		isRefused := got.code == ExitUsage && strings.Contains(got.stderr, "--all") && request == ""
+		isSent := got.code == ExitOK && strings.Contains(request, x.wantRequest)
+		if x.wantRequest == "" && !isRefused || x.wantRequest != "" && !isSent {
+			t.Errorf("%s with %q: request = %s, want %q; %v", x.line, x.input, request, x.wantRequest, got)
 		}
 	}
 }

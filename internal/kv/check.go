@@ -306,6 +306,8 @@ func (l Limits) checkOp(o *Op, remaining *int) error {
 			return errors.New("a put cannot both keep and set its value or lease")
 		}
 		return errors.Join(l.checkWritable(o.Put.Key), l.checkValue(o.Put.Value), checkExpiry(o.Put))
+	case o.Delete != nil && l.CheckDelete != nil:
+		return cmp.Or(l.checkSpan(o.Delete.Span), l.CheckDelete(o.Delete.Span))
 	case o.Delete != nil:
 		return l.checkSpan(o.Delete.Span)
 	case o.Range != nil:

@@ -348,6 +348,8 @@ type Limits struct {
 	Operations int // of a transaction, nested ones included; default 1,024
 	// ListBytes, if not 0, requires each ListAppend to have a Limit from 1 to ListBytes.
 	ListBytes int
+	// CheckDelete, if not nil, must accept the span of each Delete.
+	CheckDelete func(Span) error
 }
 
 // Bounds that hold for every log, whatever the Limits at admission were.

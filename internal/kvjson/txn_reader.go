@@ -18,7 +18,8 @@ type TxnReader struct {
 	KeyBytes, ValueBytes int // size limits
 	// Item encodes an appended item as JSON. If it is nil, appends are rejected.
 	Item func(any) (string, error)
-	// IsLocal marks input that has not passed through JSON, which would omit an empty ValueBase64.
+	// IsLocal marks input that is bound for a stream. It has not passed through JSON, which would omit an empty
+	// ValueBase64, and a stream cannot carry a delete's All.
 	IsLocal bool
 }
 
@@ -90,8 +91,8 @@ func (r *TxnReader) operation(o *api.Operation, depth int) (kv.Op, error) {
 		put, err := r.put(o.Put)
 		return kv.Op{Put: &put}, err
 	case o.Delete != nil:
-		span, err := r.Span(o.Delete.KeySpan)
-		return kv.Op{Delete: &kv.Delete{Span: span, Prev: o.Delete.Prev}}, err
+		del, err := r.Delete(o.Delete)
+		return kv.Op{Delete: &del}, err
 	case o.Range != nil:
 		span, err := r.Span(o.Range.KeySpan)
 		if err == nil && o.Range.Limit < 0 {

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"paxos/internal/kv"
+	"paxos/internal/kvjson"
 	"paxos/internal/node/serve"
 	"paxos/paxos"
 )
@@ -79,8 +80,13 @@ func (s *Store) CheckStreamed(call Call, body []byte) (Request, error) {
 	}
 	limits := s.Limits()
 	limits.ListBytes = s.Settings.MaxValueBytes
+	limits.CheckDelete = checkStreamedDelete
 	return check(call, body, limits)
 }
+
+// checkStreamedDelete guards a delete on a stream. A command has no field for the word all, so a client sends a delete
+// that needs it as an HTTP request.
+func checkStreamedDelete(span kv.Span) error { return kvjson.CheckDelete(span, false) }
 
 // Submit hands requests from CheckStreamed to the loop, in batches where it can. The window limits the bytes of writes
 // in flight. Small requests take a bypass around it, and the others wait for room in it. Submit blocks until each

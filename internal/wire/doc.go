@@ -43,7 +43,8 @@
 //
 // A command begins with two bytes, here in hexadecimal. After 01 01 comes a value that is only appended to the log, and
 // sets no key. After 01 06 comes a transaction. To compact, to use leases and locks, or to cancel a command, send an
-// ordinary HTTP request. A fence requires that a lock is still held with the given token.
+// ordinary HTTP request. The same holds for deleting a range without a lower bound, which needs the word "all". A fence
+// requires that a lock is still held with the given token.
 //
 //	transaction = list of fences | list of conditions | list of operations (then) | list of operations (else)
 //	list        = count | that many elements

@@ -95,8 +95,8 @@ func Del(env *cli.Env) *cobra.Command {
 		if err != nil {
 			return err
 		}
-		if s.IsRange() && args[0] == "" && !all {
-			return exit.Usagef("an empty KEY matches all keys: is a variable not set? Add --all to delete all of them")
+		if all {
+			opts = append(opts, client.WithAll())
 		}
 		if prev {
 			opts = append(opts, client.WithPrev())

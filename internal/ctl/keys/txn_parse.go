@@ -113,15 +113,14 @@ func parseOperation(line string) (client.Operation, error) {
 		args = append(args, "1")
 	}
 	switch {
-	case verb == "del" && prefix && !all && len(args) == 1 && args[0] == "":
-		return client.Operation{},
-			exit.Usagef("%q: an empty prefix matches all keys: add --all to delete all of them", line)
 	case verb == "put" && len(args) == 2:
 		return client.ThenPut(args[0], args[1]), nil
 	case verb == "get" && len(args) == 1:
 		return client.ThenGet(client.KeySpan{Key: args[0], Prefix: prefix}), nil
 	case verb == "del" && len(args) == 1:
-		return client.ThenDelete(client.KeySpan{Key: args[0], Prefix: prefix}), nil
+		op := client.ThenDelete(client.KeySpan{Key: args[0], Prefix: prefix})
+		op.Delete.All = all && prefix && args[0] == "" // the only delete that needs it
+		return op, nil
 	case verb == "incr" && len(args) == 2:
 		by, err := strconv.ParseInt(args[1], 10, 64)
 		if err != nil {

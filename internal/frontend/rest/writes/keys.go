@@ -1,12 +1,11 @@
 package writes
 
 import (
+	"cmp"
 	"encoding/json"
 	"errors"
 	"fmt"
 	"net/http"
-	"slices"
-	"strings"
 	"unicode/utf8"
 
 	"github.com/gin-gonic/gin"
@@ -113,45 +112,27 @@ func readPutParameters(c *gin.Context, put *kv.Put) (err error) {
 
 // DeleteKV answers DELETE /kv/KEY: it removes a key, or a range of keys.
 func (s *Server) DeleteKV(c *gin.Context) error {
-	span, err := s.PathSpan(c)
-	var prev bool
-	if err == nil {
-		prev, err = httpio.Flag(c, "prev")
-	}
-	if err == nil && span.End != "" {
+	del, err := s.parseDelete(c)
+	if err == nil && del.End != "" {
 		err = httpio.RefuseHeaders(c, "If-Match", "If-None-Match")
-	}
-	if err == nil {
-		err = checkAll(c)
 	}
 	if err != nil {
 		return httpio.BadRequest(err,
 			"for example DELETE /kv/config/color, or /kv/config/?prefix, or /kv/?prefix&all for all keys")
 	}
-	return s.writeKey(c, span.Key, func() (store.Write, error) {
-		return store.Write{Op: kv.Op{Delete: &kv.Delete{Span: span, Prev: prev}}}, nil
-	})
+	return s.writeKey(c, del.Key, func() (store.Write, error) { return store.Write{Op: kv.Op{Delete: &del}}, nil })
 }
 
-// checkAll refuses to delete all keys unless the request has ?all, because /kv/$P?prefix matches all keys if the shell
-// variable P is not set. It allows ?prefix= with the equals sign, which is what the Go client and other libraries send.
-func checkAll(c *gin.Context) error {
-	all, err := httpio.Flag(c, "all")
-	if err != nil {
-		return err
+// parseDelete reads the path and the query of a delete, and converts them as if they were an operation in JSON.
+func (s *Server) parseDelete(c *gin.Context) (kv.Delete, error) {
+	span, spanErr := s.PathSpan(c)
+	prev, prevErr := httpio.Flag(c, "prev")
+	all, allErr := httpio.Flag(c, "all")
+	if err := cmp.Or(spanErr, prevErr, allErr); err != nil {
+		return kv.Delete{}, err
 	}
-	prefix, err := httpio.Flag(c, "prefix")
-	switch {
-	case err != nil:
-		return err
-	case all && !prefix:
-		return errors.New("parameter all requires prefix")
-	case all || !prefix || storeio.EscapedKey(c) != "":
-		return nil
-	case slices.Contains(strings.Split(c.Request.URL.RawQuery, "&"), "prefix="):
-		return nil
-	}
-	return errors.New("the prefix is empty and matches all keys: is a variable not set? Add &all to delete all keys")
+	in := api.DeleteOp{KeySpan: api.KeySpan{Key: span.Key, End: span.End}, Prev: prev, All: all}
+	return s.txnReader(nil).Delete(&in)
 }
 
 const modifyHint = `to set the key to the body, use PUT (curl -X PUT); POST modifies the current value, ` +
