@@ -24,13 +24,14 @@ type userAddCmd struct {
 	limit    client.Quota // quota, parsed
 	all      bool
 	replace  bool
+	history  bool
 }
 
 func userAdd(env *cli.Env) *cobra.Command {
 	cmd := &cobra.Command{Use: "add NAME", Short: "Adds a user, and asks for a password.", Args: cli.ExactArgs("NAME"),
 		Long: `With --prefix or --all it also gives the user a role of the same name, which may read and write those
-keys. Otherwise the user has no rights. Exit code 4: the user exists, that role has other rights, or
-the prefix has another quota.`,
+keys. Otherwise the user has no rights. Exit code 4: the user exists, that role has other rights, the
+prefix has another quota, or it has no keys but deleted values in the history.`,
 		Example: "  paxosctl user add app --prefix app/\n  paxosctl user add alice --new-password-file secret\n" +
 			"  paxosctl user add alice --no-password\n  paxosctl user add team-b --prefix /team-b/ --quota 2GiB"}
 	a := &userAddCmd{env: env}
@@ -38,6 +39,8 @@ the prefix has another quota.`,
 	cmd.Flags().BoolVar(&a.all, "all", false, "let the user read and write all keys")
 	cmd.Flags().BoolVar(&a.replace, "replace", false,
 		"if the user exists, replace the password, and the rights of that role")
+	cmd.Flags().BoolVar(&a.history, "with-history", false,
+		"accept a --prefix without keys, although the user can then read its deleted values")
 	cmd.Flags().StringVar(&a.quota, "quota", "", "also set the quota of the one --prefix, such as 2GiB")
 	cli.Exclusive(cmd, "prefix", "all")
 	cmd.Args = cobra.MatchAll(cmd.Args, func(cmd *cobra.Command, _ []string) (err error) {
@@ -63,6 +66,9 @@ func (a *userAddCmd) run(ctx context.Context, p *cli.Cluster, args []string) (ch
 	}
 	if err == nil && a.quota != "" {
 		err = a.checkExistingQuota(ctx, p)
+	}
+	if err == nil && !a.all && !a.history {
+		err = checkHistory(ctx, p, name, a.prefixes)
 	}
 	if err != nil {
 		return changed, err

@@ -199,21 +199,26 @@ type userWithRights struct {
 }
 
 func showUser(ctx context.Context, p *cli.Cluster, args []string) (any, func(func(...any)), error) {
-	u, err := p.User(ctx, args[0])
+	shown, err := readUser(ctx, p, args[0])
+	return shown, func(row func(...any)) { permissionRows(row, shown.Roles) }, err
+}
+
+func readUser(ctx context.Context, p *cli.Cluster, name string) (userWithRights, error) {
+	u, err := p.User(ctx, name)
 	if err != nil {
-		return nil, nil, err
+		return userWithRights{}, err
 	}
 	shown := userWithRights{Name: u.Name, Roles: []client.Role{}}
 	for _, name := range u.Roles {
 		role := client.Role{Name: name, Permissions: []client.Permission{{Prefix: true, Access: "readwrite"}}}
 		if name != "root" {
 			if role, err = p.Role(ctx, name); err != nil {
-				return nil, nil, err
+				return userWithRights{}, err
 			}
 		}
 		shown.Roles = append(shown.Roles, role)
 	}
-	return shown, func(row func(...any)) { permissionRows(row, shown.Roles) }, nil
+	return shown, nil
 }
 
 func permissionRows(row func(...any), roles []client.Role) {
