@@ -107,7 +107,7 @@ func (c *Client) submitChange(ctx context.Context, ch *change, opts []WriteOptio
 }
 
 // streamable reports whether the options can go over a stream. Invalid options go by HTTP, so that the service reports
-// the error. A TTL also goes by HTTP, so that an older service can name the parameter that it refuses.
+// the error. So does a TTL, which only the service checks.
 func (w *writeOptions) streamable() bool {
 	for _, f := range w.fences {
 		if f.Lock == "" || f.Token == 0 || !utf8.ValidString(f.Lock) {

@@ -197,9 +197,19 @@ func TestImportSendsNoRequestForAnInvalidFile(t *testing.T) {
 func TestImportChecksLimitsBeforeItWrites(t *testing.T) {
 	var lock sync.Mutex
 	var keys []string
+	refuse := func(w http.ResponseWriter) {
+		w.Header().Set("Content-Type", "application/problem+json")
+		w.WriteHeader(http.StatusRequestEntityTooLarge)
+		_ = json.NewEncoder(w).Encode(client.Problem{Type: "urn:paxos:too-large",
+			Detail: "the value has 6 bytes, at most 5 are allowed"})
+	}
 	addr := startServer(t, func(w http.ResponseWriter, r *http.Request) {
-		if r.Header.Get("Upgrade") != "" || r.URL.Path == "/kv" { // the previous release lacks the restore command
+		if r.Header.Get("Upgrade") != "" {
 			w.WriteHeader(http.StatusBadRequest)
+			return
+		}
+		if r.URL.Path == "/kv" { // the restore command has a limit of its own
+			refuse(w)
 			return
 		}
 		lock.Lock()
@@ -210,10 +220,7 @@ func TestImportChecksLimitsBeforeItWrites(t *testing.T) {
 			t.Errorf("%+v, %v", txn, err)
 		}
 		if value := txn.If[1].Value; value != nil && len(*value) > 5 {
-			w.Header().Set("Content-Type", "application/problem+json")
-			w.WriteHeader(http.StatusRequestEntityTooLarge)
-			_ = json.NewEncoder(w).Encode(client.Problem{Type: "urn:paxos:too-large",
-				Detail: "the value has 6 bytes, at most 5 are allowed"})
+			refuse(w)
 			return
 		}
 		_ = json.NewEncoder(w).Encode(client.Written{})

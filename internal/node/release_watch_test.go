@@ -26,7 +26,8 @@ func TestReleaseWatchJudgesTheOtherLearners(t *testing.T) {
 		'o': report(api.ClusterVersion{Version: 5}, false, false),                            // old, not connected
 		'4': report(api.ClusterVersion{Version: 4}, true, true),                              // old release, version 4
 		'5': report(api.ClusterVersion{Version: 5}, true, false),                             // old release, version 5
-		'6': report(api.ClusterVersion{Version: paxos.OldestVersion}, true, true),            // old release, version 6
+		'6': report(api.ClusterVersion{Version: 6, Oldest: 6}, true, true),                   // last release, held back
+		'7': report(api.ClusterVersion{Version: 7, Oldest: 6}, true, true),                   // last release, raised
 	}
 	// Each verdict is a character: + means clear, ? means that more reports are needed, and ! that the node must exit.
 	for name, c := range map[string]struct{ reports, verdicts string }{
@@ -34,10 +35,10 @@ func TestReleaseWatchJudgesTheOtherLearners(t *testing.T) {
 		"this release does not block":             {"t", "+"},
 		"an unconnected old release is ignored":   {"o", "+"},
 		"a silent learner is awaited for a while": {"ssssss", "?????+"},
-		"no exit while a learner replays":         {"rrrrrrrr6", "????????+"},
-		"no exit if a raise is reported late":     {"56", "?+"},
-		"no exit while the version rises":         {"444455556", "????????+"},
-		"exit if the old version stays":           {"555555", "?????!"},
+		"no exit while a learner replays":         {"rrrrrrrr7", "????????+"},
+		"no exit if a raise is reported late":     {"67", "?+"},
+		"no exit while the version rises":         {"444455557", "????????+"},
+		"exit if the old version stays":           {"666666", "?????!"},
 		"exit despite missed answers":             {"55a5a5", "?????!"},
 		"clear once the old learner has stopped":  {"5aaaaa", "?????+"},
 	} {

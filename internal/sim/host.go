@@ -272,7 +272,7 @@ func (s *Scenario) probeTicks() int { return max(1, s.ElectionTicks/2) }
 func (w *World) sessionConfig(h *host) session.Config {
 	return session.Config{Node: h.id, Counting: w.rules.Count, Seeds: w.config, Session: paxos.SessionID(w.randomID()),
 		Seed: w.randomID(), SurveyTicks: 2, ResendTicks: 3, ProbeTicks: w.scenario.probeTicks(),
-		Version:    w.sessionVersion,
+		Version:    w.version,
 		RetryTicks: 2, AbandonTicks: 300, KeptOutcomes: 8, MaxPending: 64, MaxBytes: 1 << 12, Links: w.linksOf(h),
 		Open: rsm.Encode(rsm.Open{}), Touch: rsm.Encode(rsm.Touch{}), TouchTicks: 200, PendingBytes: 1 << 16,
 		AddsNoData: w.rules.AddsNoData}

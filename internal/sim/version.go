@@ -35,17 +35,6 @@ func (w *World) version() paxos.Number {
 	return w.membership.reference.Version()
 }
 
-// sessionVersion returns the version that sessions see. Today's session sends no data below paxos.OldestVersion, but
-// the release that created a cluster did serve it at its initial version. So from the initial version on, the result is
-// at least paxos.OldestVersion.
-func (w *World) sessionVersion() paxos.Number {
-	v := w.version()
-	if v >= w.scenario.initialVersion() {
-		return max(v, paxos.OldestVersion)
-	}
-	return v
-}
-
 // nextRaise returns the command by which a learner raises the version now, or nil.
 func (w *World) nextRaise(p *process) *rsm.Raise {
 	if target := w.targetVersion(); p.machine.Version() < target {

@@ -13,7 +13,7 @@ import (
 func TestFramesMatchTheGoldenBytes(t *testing.T) {
 	applied := wire.Applied{ID: 300, Slot: 9, Position: 2, Result: []byte{1, 2},
 		Name: paxos.CommandName{Session: 1 << 56, Sequence: 200}}
-	read := wire.Read{ID: 5, Timeout: time.Second, Freshness: wire.AfterSession, JSON: true, Seen: 1 << 33}
+	read := wire.Read{ID: 5, Timeout: time.Second, Freshness: wire.AfterSession, Binary: true, Seen: 1 << 33}
 	answer := wire.Answer{ID: 5, Status: 200, Head: []byte("Vary: Accept\r\n"), Body: []byte("value")}
 	for _, c := range []struct {
 		want  string
@@ -24,7 +24,7 @@ func TestFramesMatchTheGoldenBytes(t *testing.T) {
 		{"0000001102ac0209020100000000000000c8010102", wire.AppendApplied(nil, applied)},
 		{"0000000403037b7d", wire.AppendRefused(nil, 3, []byte("{}"))},
 		{"000000080562656361757365", wire.AppendText(nil, wire.KindFault, "because")},
-		{"0000000e0605c0843d8180808080206b6579", wire.AppendRead(nil, read, "key")},
+		{"0000000e0605c0843d4180808080206b6579", wire.AppendRead(nil, read, "key")},
 		{"000000180705c8010e566172793a204163636570740d0a76616c7565", wire.AppendAnswer(nil, answer)},
 	} {
 		if got := fmt.Sprintf("%x", c.frame); got != c.want {

@@ -35,17 +35,13 @@ type Read struct {
 	// Timeout is how long the learner may wait. It is sent in whole microseconds.
 	Timeout   time.Duration
 	Freshness Freshness
-	JSON      bool       // answer in JSON, instead of with the bare value
-	Binary    bool       // answer in the binary form of internal/store/query
+	Binary    bool       // asks a learner of release 7 for the binary form, which later ones always send
 	Seen      paxos.Slot // for AfterSession; 0 for none
 	Key       []byte     // not percent-encoded
 }
 
-// These flags select the form of the answer. They share a byte with the freshness.
-const (
-	jsonFlag   = 0x80
-	binaryFlag = 0x40
-)
+// binaryFlag encodes Read.Binary. It shares a byte with the freshness.
+const binaryFlag = 0x40
 
 // AppendRead appends the frame of a Read.
 func AppendRead(b []byte, r Read, key string) []byte {
@@ -62,9 +58,6 @@ func AppendReadAs(b []byte, token string, r Read, key string) []byte {
 func appendRead(b []byte, r Read, key string) []byte {
 	b = codec.PutUint(codec.PutUint(b, r.ID), uint64(r.Timeout/time.Microsecond))
 	mode := byte(r.Freshness)
-	if r.JSON {
-		mode |= jsonFlag
-	}
 	if r.Binary {
 		mode |= binaryFlag
 	}
@@ -88,8 +81,8 @@ func DecodeReadAs(b []byte) (token []byte, q Read, err error) {
 func DecodeRead(b []byte) (q Read, err error) {
 	r := codec.NewReader(b)
 	q.ID, q.Timeout = r.Uint("id"), readTimeout(&r)
-	mode := r.Enum(jsonFlag|int(Stale), "freshness")
-	q.JSON, q.Binary, q.Freshness = mode&jsonFlag != 0, mode&binaryFlag != 0, Freshness(mode&^(jsonFlag|binaryFlag))
+	mode := r.Enum(binaryFlag|int(Stale), "freshness")
+	q.Binary, q.Freshness = mode&binaryFlag != 0, Freshness(mode&^binaryFlag)
 	if q.Freshness > Stale {
 		r.Fail("freshness")
 	}

@@ -15,7 +15,8 @@ import (
 func TestReadsRoundTrip(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		want := wire.Read{ID: rapid.Uint64().Draw(t, "id"), Timeout: time.Duration(rapid.Int64Range(0, 1<<40).Draw(t, "µs")) * time.Microsecond,
-			Freshness: wire.Freshness(rapid.IntRange(0, 2).Draw(t, "freshness")), JSON: rapid.Bool().Draw(t, "json"), Seen: paxos.Slot(rapid.Uint64().Draw(t, "seen"))}
+			Freshness: wire.Freshness(rapid.IntRange(0, 2).Draw(t, "freshness")),
+			Binary:    rapid.Bool().Draw(t, "binary"), Seen: paxos.Slot(rapid.Uint64().Draw(t, "seen"))}
 		want.Key = []byte(rapid.String().Draw(t, "key"))
 		kind, content := onlyFrame(t, wire.AppendRead(nil, want, string(want.Key)))
 		got, err := wire.DecodeRead(content)
@@ -23,7 +24,8 @@ func TestReadsRoundTrip(t *testing.T) {
 			t.Fatalf("kind %d, %+v, %v", kind, got, err)
 		}
 		got.Key, want.Key = nil, nil
-		if got.ID != want.ID || got.Timeout != want.Timeout || got.Freshness != want.Freshness || got.JSON != want.JSON || got.Seen != want.Seen {
+		if got.ID != want.ID || got.Timeout != want.Timeout || got.Freshness != want.Freshness ||
+			got.Binary != want.Binary || got.Seen != want.Seen {
 			t.Fatalf("%+v is decoded as %+v", want, got)
 		}
 	})

@@ -181,7 +181,8 @@ func FuzzWire(f *testing.F) {
 	f.Add(wire.AppendApplied(nil, wire.Applied{ID: 1 << 40, Slot: 9, Position: 2, Result: []byte{1, 2}}))
 	f.Add(wire.AppendRefused(nil, 3, []byte("{}")))
 	f.Add(wire.AppendText(nil, wire.KindFault, "because"))
-	f.Add(wire.AppendRead(nil, wire.Read{ID: 5, Timeout: time.Second, Freshness: wire.AfterSession, JSON: true, Seen: 1 << 33}, "key"))
+	f.Add(wire.AppendRead(nil,
+		wire.Read{ID: 5, Timeout: time.Second, Freshness: wire.AfterSession, Binary: true, Seen: 1 << 33}, "key"))
 	f.Add(wire.AppendAnswer(nil, wire.Answer{ID: 5, Status: 200, Head: []byte("Vary: Accept\r\n"), Body: []byte("value")}))
 	f.Add([]byte{0xff, 0xff, 0xff, 0xff, 1})
 	f.Fuzz(func(t *testing.T, b []byte) {

@@ -32,7 +32,7 @@ func TestOperatorMistakesLeakNoDataBetweenClusters(t *testing.T) {
 	}
 }
 
-// One node of each role runs the last release or an earlier one. With PAXOS_LONG the test injects every fault.
+// One node of each role runs the last release. With PAXOS_LONG the test injects every fault.
 func TestMixedReleasesSurviveFaults(t *testing.T) {
 	o := Options{Operations: 5_000, Phase: 6 * time.Second, Faults: []string{"kill", "pause", "cut"}}
 	if testutil.Long() {

@@ -183,7 +183,6 @@ func (c *cluster) setCommand(n *node, program string, flags []string) {
 			args = append(args, "--etcd-listen", n.etcdAddress())
 		}
 		cmd := c.network.Command(context.Background(), n.name, program, args...)
-		// Use the variable, not the flag --insecure: the last release would refuse the flag, but ignores the variable.
 		cmd.Env = append(os.Environ(), audit.TraceVariable+"="+l.traces, fmt.Sprint("PAXOS_INSECURE=", !n.secure))
 		return cmd
 	}

@@ -38,13 +38,10 @@ func JoinOrder(c *paxos.Configuration) []paxos.StoreOf {
 // A recovery can be completed only if its cluster has not begun to work: no node has left it, caught up in it or
 // promised a ballot in it, and it has never had a leader.
 func (p *Recovery) isInterrupted() bool {
-	c, source := p.Configuration, p.Nodes[p.Source].Health
+	c := p.Configuration
 	if !c.BeginsRecoveredAt(p.Applied) || !slices.Equal(diagnose.Sorted(c.Acceptors()), diagnose.Sorted(p.Acceptors)) ||
 		!slices.Equal(diagnose.Sorted(c.Learners), diagnose.Sorted(p.Learners)) {
 		return false
-	}
-	if source.Disk == nil || source.Disk.SavesWithin == 0 {
-		return false // a learner of the last release serves its state only after it has left its cluster
 	}
 	for id, s := range p.Nodes {
 		if p.hasRecoveredDisk(id) && (s.State.Left || s.State.CaughtUp || s.State.Promise != paxos.Ballot{} ||

@@ -102,14 +102,11 @@ func (w *importWriter) raiseRevision(ctx context.Context) error {
 	result, err := cli.WithinTimeout(ctx, w.Env, func(ctx context.Context) (client.Written, error) {
 		return w.cluster.RaiseRevision(ctx, request)
 	})
-	const noRaiseHint = "; if no program remembers etcd's revisions, add --no-raise"
-	switch kind := cli.KindOf(err); {
-	case kind == kv.FailDenied:
-		return exit.Errorf(exit.Denied, "nothing was written; import the file as root"+noRaiseHint,
+	switch {
+	case cli.KindOf(err) == kv.FailDenied:
+		return exit.Errorf(exit.Denied,
+			"nothing was written; import the file as root; if no program remembers etcd's revisions, add --no-raise",
 			"only root may raise the revision above etcd's, which is %d", o.revision)
-	case kind == kv.FailVersion, kind == "not-found":
-		return exit.Errorf(exit.Conflict, "nothing was written; upgrade all nodes, and run paxosctl version --raise"+
-			noRaiseHint, "the cluster's version is too low to raise the revision above etcd's, which is %d", o.revision)
 	case err == nil && w.Format != "json":
 		w.Warn("the store's revision is now %d, above etcd's %d; watches of %q must read again", result.Revision,
 			o.revision, o.prefixes)
@@ -153,16 +150,13 @@ func (w *importWriter) grant(ctx context.Context, id kv.LeaseID) (kv.LeaseID, er
 }
 
 // probeLargeValue tests whether the cluster accepts a value that is too large for REST, but that etcd's API can store.
-// The write's condition never holds, so nothing changes. If the cluster cannot be asked, it returns tooLarge.
-func (w *importWriter) probeLargeValue(ctx context.Context, key, value string, tooLarge error) error {
+// The write's condition never holds, so nothing changes.
+func (w *importWriter) probeLargeValue(ctx context.Context, key, value string) error {
 	impossibleRevision := paxos.Number(math.MaxUint64)
 	_, err := w.sendRestoreCommand(ctx, client.RestoreCommand{Restore: client.RestoreOp{Key: []byte(key),
 		RestoredValue: client.RestoredValue{Value: []byte(value), Mod: &impossibleRevision}}})
-	switch {
-	case errors.Is(err, client.ErrConflict):
+	if errors.Is(err, client.ErrConflict) {
 		return nil
-	case errors.Is(err, client.ErrBadRequest) && !isTooLarge(err): // the previous release does not know the command
-		return tooLarge
 	}
 	return err
 }

@@ -129,7 +129,7 @@ func (w *importWriter) probeLimits(ctx context.Context) error {
 				client.Txn{If: []client.Condition{client.Missing(key), client.ValueIs(key, e.Value)}})
 		})
 		if isTooLarge(err) && e.Value != "" {
-			err = w.probeLargeValue(ctx, key, e.Value, err)
+			err = w.probeLargeValue(ctx, key, e.Value)
 		}
 		if errors.Is(err, client.ErrBadRequest) {
 			return lineError(e, err)

@@ -181,8 +181,6 @@ func (w *writer) stopError(ctx context.Context, items []*item, err error) error 
 		hint = "once you may write all the keys, " + repeatHint
 	case cli.IsFull(err):
 		hint = cli.NeedsRoom + repeatHint
-	case errors.Is(err, client.ErrBadRequest):
-		hint = "if the cluster runs an earlier release, use the paxosctl of that release"
 	}
 	switch {
 	case isOutcomeUnknown, code == exit.Unavailable && done > 0:

@@ -253,7 +253,7 @@ func (p *progress) report(place string, now time.Time) (a api.Archive) {
 			return
 		}
 		a.Next, a.Empty, a.GapEnded = p.last.Last+1, p.completeUntil.IsZero(), p.gapEnded
-		if now.Sub(p.forkedAt) < api.RecentFork { // the previous release refuses a report with this field
+		if now.Sub(p.forkedAt) < api.RecentFork { // the alert ends when the reports do
 			a.Forked = p.forkedAt
 		}
 		if !a.Empty {

@@ -100,8 +100,8 @@ func TestInterimSnapshotStaysInterimAfterPowerFailure(t *testing.T) {
 	}
 }
 
-// The previous release treats an interim snapshot as a regular one, so the acceptors may have truncated their log
-// because of it. A marker below the newest snapshot must therefore be ignored.
+// Release 6 treated an interim snapshot as a regular one, so the acceptors may have truncated their log because of
+// it. A marker below the newest snapshot must therefore be ignored.
 func TestInterimSnapshotBelowARegularOneIsRegular(t *testing.T) {
 	disk, k := newDiskWithInterim(t)
 	mustSave(t, k, stateAt(7, 900))

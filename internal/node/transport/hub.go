@@ -241,7 +241,7 @@ func (h *Hub) Accept(c Connection) {
 			HeaderStart: {h.start}, headerPadding: {padding[:c.paddingBytes()]}}}
 	h.SetVersions(answer.Header)
 	h.Dialer.SetCluster(answer.Header)
-	h.setLifeHeaders(c.Peer, answer.Header)
+	h.setLifeHeaders(answer.Header)
 	if err := writeAtOnce(c.Conn, answer.Write); err != nil {
 		_ = c.Conn.Close()
 		return

@@ -177,7 +177,7 @@ func (l *link) upgrade(s *stream, address, endpoint string) error {
 	request.Header.Set(headerPadding, padding[:s.paddingBytes()])
 	l.hub.Dialer.SetCluster(request.Header)
 	l.hub.SetVersions(request.Header)
-	l.hub.setLifeHeaders(l.to, request.Header)
+	l.hub.setLifeHeaders(request.Header)
 	s.sentVersion = versionIn(request.Header, HeaderVersion)
 	if err := writeAtOnce(s.Conn, request.Write); err != nil {
 		return err

@@ -12,8 +12,7 @@ import (
 
 // A life is a disk's counts of starts and records, which reveal a clone: a disk that was copied or rolled back. An
 // acceptor's handshake reports the lives that its process has seen. Each value of these headers is the JSON of a
-// paxos.Remembered. HeaderLife has the disks of the receiver's own machine, and HeaderOtherLives the rest, because the
-// previous release accepts only the former.
+// paxos.Remembered. Only release 7 sends HeaderOtherLives, for the disks of other machines than the receiver's.
 const (
 	HeaderLife       = "Paxos-Life"
 	HeaderOtherLives = "Paxos-Other-Lives"
@@ -48,8 +47,8 @@ func (m *LifeStore) All() []paxos.Remembered {
 	return m.lives.All()
 }
 
-// setLifeHeaders adds the lives in h.Memory to the header of a handshake with peer.
-func (h *Hub) setLifeHeaders(peer paxos.NodeID, header http.Header) {
+// setLifeHeaders adds the lives in h.Memory to the header of a handshake.
+func (h *Hub) setLifeHeaders(header http.Header) {
 	if h.Memory == nil {
 		return
 	}
@@ -57,12 +56,8 @@ func (h *Hub) setLifeHeaders(peer paxos.NodeID, header http.Header) {
 		if r.Disk.Acceptor == h.self {
 			continue // the acceptor's own messages carry its life
 		}
-		name := HeaderOtherLives
-		if peer.Machine() != "" && r.Disk.Acceptor == peer.Neighbour(paxos.AcceptorRole) {
-			name = HeaderLife
-		}
 		text, _ := json.Marshal(r) // numbers and strings always encode
-		header.Add(name, string(text))
+		header.Add(HeaderLife, string(text))
 	}
 }
 

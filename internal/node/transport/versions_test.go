@@ -35,8 +35,8 @@ func TestStreamIsRefusedUnlessBothSidesReadTheVersion(t *testing.T) {
 		h.Version() != 2 {
 		t.Errorf("a learner that says version 2: %v, version %d", err, h.Version())
 	}
-	err := h.CheckVersions("new1", versionHeader("9", "9"))
-	if !errors.As(err, new(*paxos.NewerError)) || !strings.Contains(err.Error(), "use release 9 or a later one") ||
+	err := h.CheckVersions("new1", versionHeader("99", "99"))
+	if !errors.As(err, new(*paxos.NewerError)) || !strings.Contains(err.Error(), "use release 99 or a later one") ||
 		h.Version() != 2 {
 		t.Errorf("a node of a newer release: %v, version %d", err, h.Version())
 	}

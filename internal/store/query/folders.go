@@ -22,8 +22,8 @@ func FolderOf(name, prefix, separator string) (folder string, found bool) {
 }
 
 // readFolders reads the keys of a prefix, but skips most keys of each folder, so that its cost follows the number of
-// folders. The result has at least one key of every folder, and every key that is in no folder. A learner of the
-// previous release returns all keys, so the caller must still group them.
+// folders. The result has at least one key of every folder, and every key that is in no folder. The caller
+// groups them.
 func readFolders(view kv.UserView, r kv.Range, separator string, bytes int) (keys []kv.KeyValue, _ *kv.Failure) {
 	prefix := kv.FlatName(r.Key) // one zero byte for the empty prefix, which only makes some folders smaller
 	folderOf := func(k *kv.KeyValue) (string, bool) {

@@ -122,8 +122,7 @@ func (a *Answer) fill(view kv.UserView, q *Query, bytes int) (fail *kv.Failure) 
 		a.Succeeded, a.Responses, fail = result.Succeeded, result.Responses, result.Failure
 	case History:
 		read := view.SpanEvents
-		// For History, Keys asks for hidden keys too, and Succeeded confirms that they are included.
-		if a.Succeeded = q.Keys; !q.Keys {
+		if !q.Keys { // for History, Keys asks for hidden keys too
 			read, page.Bytes = view.FlatEvents, min(historyBytes, bytes)
 		}
 		position := q.Position
@@ -137,7 +136,7 @@ func (a *Answer) fill(view kv.UserView, q *Query, bytes int) (fail *kv.Failure) 
 	case Feed:
 		var whole bool
 		a.Events, a.Next, whole = view.ReadableEvents(q.Revision, page, feedBytes)
-		a.Gap, a.Succeeded = !whole, true
+		a.Gap = !whole
 	case Leases:
 		ids := view.Leases()
 		a.Leases = slices.Grow(a.Leases, len(ids))[:len(ids)]

@@ -8,7 +8,6 @@ import (
 
 	"paxos/internal/base/budget"
 	"paxos/internal/kv"
-	"paxos/internal/node/serve"
 	"paxos/internal/store"
 )
 
@@ -25,14 +24,8 @@ type Page struct {
 }
 
 // Read returns the page from one state. Call it in budget.Ticket.Fit, which waits for memory and retries.
-//
-// A learner of the previous release ignores Bytes. Read then lowers the limit until the answer fits into memory.
 func (p Page) Read(ctx context.Context, from Source, read store.Read) (kv.RangeResult, store.Source, error) {
 	a, err := from.Query(ctx, read, p.query())
-	for err != nil && p.Limit > 1 && serve.IsAnswerTooLarge(err) {
-		p.Limit /= 2
-		a, err = from.Query(ctx, read, p.query())
-	}
 	page := kv.RangeResult{Revision: a.Revision}
 	for _, part := range a.Responses {
 		if page.Count += part.Count; page.More {
@@ -43,9 +36,6 @@ func (p Page) Read(ctx context.Context, from Source, read store.Read) (kv.RangeR
 			page.KVs = slices.Concat(page.KVs, part.KVs)
 		}
 		page.More = part.More
-	}
-	if p.Limit > 0 && len(page.KVs) > p.Limit {
-		page.KVs, page.More = page.KVs[:p.Limit], true
 	}
 	return page, a.Source, err
 }

@@ -1,7 +1,6 @@
 package query_test
 
 import (
-	"context"
 	"slices"
 	"strings"
 	"testing"
@@ -12,13 +11,6 @@ import (
 	"paxos/internal/store/storetest"
 	"paxos/test/support/testutil"
 )
-
-// previousReleaseLearner is a learner of the previous release, which does not support pages.
-type previousReleaseLearner struct{ query.Learner }
-
-func (l previousReleaseLearner) Query(ctx context.Context, read store.Read, q *query.Query) (query.Answer, error) {
-	return l.Learner.Query(ctx, read, &query.Query{Kind: q.Kind, Txn: q.Txn})
-}
 
 // The store keeps its own, hidden keys below "locks/" and "values/". The test writes ordinary keys on both sides of
 // these prefixes.
@@ -47,7 +39,6 @@ func TestPagesCoverARangeIncludingHiddenKeys(t *testing.T) {
 				for _, bytes := range []int{1, 250, 700, 1 << 20} {
 					p := query.Page{Range: kv.Range{Span: span, Limit: limit}, Bytes: bytes}
 					checkPages(t, learner, p, want.KVs, 2*bytes+500)
-					checkPages(t, previousReleaseLearner{learner}, p, want.KVs, 1<<20)
 				}
 			}
 		}
@@ -63,7 +54,7 @@ func checkPages(t *testing.T, from query.Source, p query.Page, want []kv.KeyValu
 		if err != nil || got.Count != len(want) || !slices.Equal(got.KVs, want[:min(n, len(want))]) ||
 			got.More != (n < len(want)) || got.More && n == 0 || p.Limit > 0 && n > p.Limit ||
 			store.KeysBytes(got.KVs) > int64(maxBytes) {
-			t.Fatalf("%T, %+v: got %+v, %v; the range has %+v", from, p, got, err, want)
+			t.Fatalf("%+v: got %+v, %v; the range has %+v", p, got, err, want)
 		}
 		if more, want = got.More, want[n:]; more {
 			p.Key = query.After(got.KVs[n-1].Key)

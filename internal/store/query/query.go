@@ -23,8 +23,7 @@ const (
 	// asks only for the keys of a prefix, Name may be a separator: the learner then skips keys (see readFolders).
 	Read
 	// History returns the Events of Span from Revision on, with their previous values if Prev is set. It also sets
-	// Next. If Keys is set, it includes hidden keys, such as those of locks. It confirms that by setting Succeeded,
-	// which client services of the previous release check.
+	// Next. If Keys is set, it includes hidden keys, such as those of locks.
 	//
 	// If values are on disk, a large revision may be split. An answer with a Position has only a part of the revision
 	// Next. Ask for the rest with that Position, or for the whole revision with a size limit in WholeBytes. If the
@@ -32,7 +31,7 @@ const (
 	History
 	// Feed is the long poll that supplies a node's watchers. It waits briefly until the store reaches Revision, or the
 	// users' revision exceeds Users. It sets Next, and either the Events from Revision on that the caller may read, or
-	// Gap. It sets Succeeded, as History does.
+	// Gap.
 	Feed
 	Lease  // Lease and Keys. Sets Leases to that lease, or to none
 	Leases // Sets Leases to all leases, with only their ids

@@ -30,7 +30,7 @@ const (
 	// callers fairly. It is "-" for the request of a user.
 	HeaderCaller = "Paxos-Caller"
 	// Minimal, in the header Prefer (RFC 7240), asks for only the holder of a lock and the requester's own place in the
-	// lock's queue. A learner that does not know this preference returns the whole queue.
+	// lock's queue.
 	Minimal = "return=minimal"
 )
 

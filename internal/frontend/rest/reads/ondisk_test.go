@@ -112,7 +112,7 @@ func TestLookupLoadsOutsideTheLoop(t *testing.T) {
 	})
 	c := l.openStream(t)
 	c.send(t, staleRead(1, "k0"))
-	if a := c.readAnswer(t); string(a.Body) != diskValue || l.disk.Loads() != 1 {
+	if a := c.readAnswer(t); !strings.Contains(string(a.Body), diskValue) || l.disk.Loads() != 1 {
 		t.Errorf("answer = %d %.100s, want the value with one load", a.Status, a.Body)
 	}
 }

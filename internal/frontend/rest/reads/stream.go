@@ -1,7 +1,6 @@
 package reads
 
 import (
-	"bytes"
 	"cmp"
 	"fmt"
 	"net/http"
@@ -52,15 +51,8 @@ type readStream struct {
 type readGroup struct {
 	store.Lookup
 	stream *readStream
-	ticks  int            // the reads' timeout, in ticks of the node's loop
-	reads  []streamedRead // parallel to Lookup.Keys
-}
-
-// streamedRead is one read of a stream: its id, and the format that its answer must have.
-type streamedRead struct {
-	id     uint64
-	json   bool
-	binary bool
+	ticks  int      // the reads' timeout, in ticks of the node's loop
+	ids    []uint64 // of the reads, parallel to Lookup.Keys
 }
 
 var readGroups = sync.Pool{New: func() any {
@@ -71,13 +63,13 @@ var readGroups = sync.Pool{New: func() any {
 
 // free returns the group to the pool, without its slices if they are large.
 func (g *readGroup) free() {
-	keys, reads := g.Keys, g.reads
+	keys, ids := g.Keys, g.ids
 	clear(keys)
 	if cap(keys) > 2*maxGroupReads {
-		keys, reads = nil, nil
+		keys, ids = nil, nil
 	}
 	g.Reset()
-	g.Keys, g.reads, g.stream = keys[:0], reads[:0], nil
+	g.Keys, g.ids, g.stream = keys[:0], ids[:0], nil
 	readGroups.Put(g)
 }
 
@@ -104,8 +96,8 @@ func (s *readStream) groupFor(caller store.Caller, r wire.Read) *readGroup {
 	return g
 }
 
-// Take implements streams.Handler. It decodes one read, and adds it to a group. A read whose key is invalid is marked
-// as skipped, so that the client service repeats it over HTTP.
+// Take implements streams.Handler. It decodes one read, and adds it to a group. A read without a key is marked as
+// skipped, so that the client service repeats it over HTTP.
 func (s *readStream) Take(kind wire.Kind, content []byte) error {
 	var r wire.Read
 	var caller store.Caller
@@ -129,11 +121,10 @@ func (s *readStream) Take(kind wire.Kind, content []byte) error {
 	}
 	key := string(r.Key)
 	g := s.groupFor(caller, r)
-	g.reads = append(g.reads, streamedRead{r.ID, r.JSON, r.Binary})
-	g.Keys = append(g.Keys, store.KeyRead{Key: key, Seen: r.Seen, Denied: denied, Skipped: key == "" ||
-		!r.Binary && s.server.CheckKey(key) != nil})
+	g.ids = append(g.ids, r.ID)
+	g.Keys = append(g.Keys, store.KeyRead{Key: key, Seen: r.Seen, Denied: denied, Skipped: key == ""})
 	s.stream.Begin(0)
-	if len(g.reads) >= maxGroupReads {
+	if len(g.ids) >= maxGroupReads {
 		s.Flush()
 	}
 	return nil
@@ -198,7 +189,7 @@ func (s *readStream) Answer(out *streams.Output) {
 // answer loads the values of a group, writes an answer for each of its reads, and frees the group.
 func (s *readStream) answer(out *streams.Output, g *readGroup) {
 	refusal := g.Finish()
-	for i, r := range g.reads {
+	for i, id := range g.ids {
 		k := g.Keys[i] // a copy, so the stream holds one value at a time
 		var loadErr error
 		if k.Skipped = k.Skipped || k.Stored.Len() > StreamedValueBytes; !k.Skipped {
@@ -206,41 +197,28 @@ func (s *readStream) answer(out *streams.Output, g *readGroup) {
 		}
 		var a wire.Answer // status 0 tells the client service to repeat the read over HTTP
 		if !k.Skipped && loadErr == nil {
-			a = s.encode(r, &k, g.Source, cmp.Or(refusal, k.Denied))
+			a = s.encode(&k, g.Source, cmp.Or(refusal, k.Denied))
 			s.server.streams.Route.Answered(a.Status, time.Since(g.Begun), false)
 		}
-		a.ID = r.id
+		a.ID = id
 		out.B = wire.AppendAnswer(out.B, a)
 		out.WriteIfFull()
 	}
-	s.stream.End(len(g.reads), 0)
+	s.stream.End(len(g.ids), 0)
 	g.free()
 }
 
-// encode returns the answer to one read, which is valid until the next call. The answer is binary, or a REST response,
-// which client services of the previous release still ask for.
-func (s *readStream) encode(r streamedRead, k *store.KeyRead, source store.Source, refusal error) wire.Answer {
-	if r.binary && refusal == nil {
-		answer := query.AnswerOfKey(k, source)
-		s.body = answer.Append(s.body[:0])
-		a := wire.Answer{Status: http.StatusOK, Body: s.body}
-		if source.Consistency != store.Linearizable && source.Age >= 0 {
-			a.Head = fmt.Appendf(nil, "%s: %d\r\n", api.HeaderAge, source.Age)
-		}
-		return a
-	}
-	var response httpio.Response
-	header, answer := http.Header{}, keyAnswer{key: k.Key, asJSON: r.json, source: source}
-	if k.Found {
-		answer.found = new(k.KV)
-	}
+// encode returns the answer to one read, which is valid until the next call.
+func (s *readStream) encode(k *store.KeyRead, source store.Source, refusal error) wire.Answer {
 	if refusal != nil {
-		response = httpio.ProblemResponse(header, storehttp.Problem(refusal))
-	} else {
-		response = answer.response(header)
+		response := httpio.ProblemResponse(http.Header{}, storehttp.Problem(refusal))
+		return wire.Answer{Status: response.Status, Body: response.Body}
 	}
-	header.Set("Content-Type", response.ContentType)
-	var head bytes.Buffer
-	_ = header.Write(&head) // writing to a buffer cannot fail
-	return wire.Answer{Status: response.Status, Head: head.Bytes(), Body: response.Body}
+	answer := query.AnswerOfKey(k, source)
+	s.body = answer.Append(s.body[:0])
+	a := wire.Answer{Status: http.StatusOK, Body: s.body}
+	if source.Consistency != store.Linearizable && source.Age >= 0 {
+		a.Head = fmt.Appendf(nil, "%s: %d\r\n", api.HeaderAge, source.Age)
+	}
+	return a
 }

@@ -1,7 +1,6 @@
 package reads
 
 import (
-	"bytes"
 	"context"
 	"fmt"
 	"io"
@@ -17,6 +16,7 @@ import (
 	"paxos/internal/node/httpio"
 	"paxos/internal/node/serve"
 	"paxos/internal/store"
+	"paxos/internal/store/query"
 	"paxos/internal/store/storeio"
 	"paxos/internal/store/storetest"
 	"paxos/internal/wire"
@@ -115,7 +115,7 @@ func TestStreamRefersUnsupportedReadsToHTTP(t *testing.T) {
 	testutil.Must(t, err)
 	c := l.openStream(t)
 	for name, frame := range map[string][]byte{
-		"no key": staleRead(7, ""), "too long a key": staleRead(7, strings.Repeat("k", l.Node.Settings.MaxKeyBytes+1)),
+		"no key":        staleRead(7, ""),
 		"a large value": staleRead(7, "large"),
 		"a slot that is not applied": wire.AppendRead(nil,
 			wire.Read{ID: 7, Timeout: time.Second, Freshness: wire.AfterSession, Seen: 1 << 40}, "k"),
@@ -126,9 +126,9 @@ func TestStreamRefersUnsupportedReadsToHTTP(t *testing.T) {
 		}
 	}
 	c.send(t, staleRead(8, "k"))
-	if a := c.readAnswer(t); a.ID != 8 || a.Status != http.StatusNotFound ||
-		!bytes.Contains(a.Head, []byte("Paxos-Learner: "+l.Settings.ID+"\r\n")) {
-		t.Errorf("answer = %+v, want 404 with the learner's id", a)
+	a := c.readAnswer(t)
+	if got, err := query.ReadAnswer(a.Body); err != nil || a.ID != 8 || len(got.Responses[0].KVs) != 0 {
+		t.Errorf("answer = %+v, %v; want one without a key", a, err)
 	}
 }
 
@@ -158,8 +158,8 @@ func TestInvalidFrameEndsOnlyItsOwnStream(t *testing.T) {
 		}
 	}
 	other.send(t, staleRead(1, "k"))
-	if a := other.readAnswer(t); a.Status != http.StatusNotFound {
-		t.Errorf("answer on the other stream = %+v, want 404", a)
+	if a := other.readAnswer(t); a.Status != http.StatusOK {
+		t.Errorf("answer on the other stream = %+v, want 200", a)
 	}
 }
 
@@ -179,7 +179,7 @@ func TestStalledClientDoesNotDelayOtherStreams(t *testing.T) {
 	other := l.openStream(t)
 	for id := range uint64(50) {
 		other.send(t, staleRead(id, "a"))
-		if a := other.readAnswer(t); a.ID != id || a.Status != http.StatusOK || len(a.Body) != StreamedValueBytes {
+		if a := other.readAnswer(t); a.ID != id || a.Status != http.StatusOK || len(a.Body) < StreamedValueBytes {
 			t.Fatalf("read %d: status %d, %d bytes", a.ID, a.Status, len(a.Body))
 		}
 	}
@@ -199,7 +199,7 @@ func TestConcurrentReadsShareOneCallToTheLoop(t *testing.T) {
 	}
 	c.send(t, all)
 	for range reads {
-		if a := c.readAnswer(t); a.Status != http.StatusNotFound {
+		if a := c.readAnswer(t); a.Status != http.StatusOK {
 			t.Fatalf("%d %s", a.Status, a.Body)
 		}
 	}
@@ -274,7 +274,7 @@ func TestStoppingLearnerEndsItsStreamsAtOnce(t *testing.T) {
 func FuzzStream(f *testing.F) {
 	l := newLearner(f)
 	f.Add(staleRead(1, "key"))
-	f.Add(wire.AppendRead(wire.AppendHeartbeat(nil), wire.Read{ID: 9, Timeout: time.Millisecond, JSON: true}, "k"))
+	f.Add(wire.AppendRead(wire.AppendHeartbeat(nil), wire.Read{ID: 9, Timeout: time.Millisecond, Binary: true}, "k"))
 	f.Add([]byte{0, 0, 0, 1, 6})
 	f.Fuzz(func(t *testing.T, b []byte) {
 		server, client := net.Pipe()

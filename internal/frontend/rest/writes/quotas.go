@@ -2,7 +2,6 @@ package writes
 
 import (
 	"errors"
-	"fmt"
 	"math"
 	"net/http"
 
@@ -12,7 +11,6 @@ import (
 	"paxos/internal/kv"
 	"paxos/internal/node/httpbase"
 	"paxos/internal/node/httpio"
-	"paxos/internal/store"
 	"paxos/internal/store/storeio"
 	"paxos/paxos"
 )
@@ -49,10 +47,6 @@ func (s *Server) changeQuota(c *gin.Context, command func(prefix string) any) er
 	call, err := s.parseUnconditional(c, quotaHint)
 	if err != nil {
 		return err
-	}
-	if version := s.store.Version(); version < paxos.QuotaVersion { // older learners would stop at these commands
-		return store.FailureError(&kv.Failure{Code: kv.FailVersion,
-			Detail: fmt.Sprintf("quotas need cluster version %d, and the cluster has %d", paxos.QuotaVersion, version)})
 	}
 	result, err := s.store.Do(c.Request.Context(), call, command(prefix))
 	if err != nil {

@@ -2,7 +2,6 @@ package writes
 
 import (
 	"errors"
-	"fmt"
 	"net/http"
 
 	"github.com/gin-gonic/gin"
@@ -26,7 +25,7 @@ func (s *Server) newRestore(call store.Call, r *api.RestoreOp) (*pendingCommand,
 	var t kv.Flat
 	addRestored(&t.Txn, key, &r.RestoredValue)
 	// The caller saw the key at revision SeenAt. It must not have been deleted since then.
-	if r.SeenAt != 0 && s.store.Version() >= paxos.UndoVersion {
+	if r.SeenAt != 0 {
 		t.If = append(t.If, kv.Compare{Span: kv.Span{Key: key}, Target: kv.TargetDeletion, Relation: kv.Less,
 			Number: uint64(r.SeenAt) + 1})
 	}
@@ -59,10 +58,6 @@ func (s *Server) PostRevision(c *gin.Context) error {
 	call, err := s.parseUnconditional(c, hint)
 	if err != nil {
 		return err
-	}
-	if version := s.store.Version(); version < paxos.UndoVersion { // older learners would stop at this command
-		return store.FailureError(&kv.Failure{Code: kv.FailVersion, Detail: fmt.Sprintf(
-			"raising the revision needs cluster version %d, and the cluster has %d", paxos.UndoVersion, version)})
 	}
 	skip := kv.Skip{Above: kv.Revision(request.Above)}
 	for _, prefix := range request.Prefixes {

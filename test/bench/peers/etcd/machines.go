@@ -107,7 +107,6 @@ func OurMachines(program string, args []string, options Options) system.System {
 	m := &paxosMachines{args: args, options: options}
 	m.System, m.Program, m.FindLeader = "paxos", program, m.findLeader
 	m.Env = tuning.Environment(os.Environ(), args) // else a node re-executes itself, and may outlive the bench
-	// An older program (-node) may lack the flag --insecure.
 	m.Env = append(m.Env, fmt.Sprint("PAXOS_INSECURE=", !options.IsSecure))
 	return m
 }
