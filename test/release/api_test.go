@@ -33,21 +33,6 @@ var publicPackages = []string{"client", "replica", "replica/replicatest"}
 // methods of such a type belong to the protocol, and may change.
 var valueMethod = regexp.MustCompile(`^(String|Error|IsZero|(Unm|M)arshal(Text|JSON))$`)
 
-// leaseIDRenamer maps the released name of the type of a lease's id to its public name. The user docs never showed its
-// old package.
-var leaseIDRenamer = strings.NewReplacer("kv.LeaseID", "LeaseID", "kv type LeaseID", "client type LeaseID",
-	"kv method (LeaseID", "client method (LeaseID", "kv method (*LeaseID", "client method (*LeaseID")
-
-// privateRenamer maps the released names of private types to today's. They appear in declarations, but no program can
-// name them.
-var privateRenamer = strings.NewReplacer("embeds holding", "embeds queueEntry", "(*queueing)", "(*lockOptions)",
-	"(*reading)", "(*readSettings)", "(*sending)", "(*sendOptions)", "(*watching)", "(*watchState)",
-	"(*writing)", "(*writeOptions)")
-
-// withdrawnNames matches the names that only the server and paxosctl used, and that no user doc showed.
-var withdrawnNames = regexp.MustCompile(`^kv type (KeyValue|Op|Response|Span|Txn)\b|^client (func|type|method) [(*]*` +
-	`(TxnReader|Shown(Keys?|Answers)|Branch|BinaryKey|ReadKey|RestoreKeys|ParseInt|NoAnswer)\b`)
-
 // TestGoClientKeepsTheLastReleasesAPI checks that each name in the public packages has kept its type, and each field
 // its tag. It also checks the fields and the valueMethods of exposed types: types of non-public packages that appear in
 // the public API.
@@ -59,15 +44,14 @@ func TestGoClientKeepsTheLastReleasesAPI(t *testing.T) {
 	testutil.Must(t, err)
 	released, current := strings.Split(strings.TrimSpace(string(text)), "\n"), listAPI(t, "../..")
 	for _, line := range released {
-		if _, found := slices.BinarySearch(current, privateRenamer.Replace(leaseIDRenamer.Replace(line))); !found &&
-			!withdrawnNames.MatchString(line) {
+		if _, found := slices.BinarySearch(current, line); !found {
 			t.Errorf("removed or changed: %s", line)
 		}
 	}
 	for _, line := range []string{
 		"client method (*Client) Put(context.Context, string, string, ...WriteOption) (Written, error)",
 		"client method (*Health) Fit() bool",
-		"kv method (LeaseID) String() string",
+		"client method (LeaseID) String() string",
 	} {
 		if !slices.Contains(released, line) {
 			t.Errorf("%s lacks %s", apiFile, line)

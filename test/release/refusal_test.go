@@ -22,25 +22,19 @@ import (
 	"paxos/test/support/testutil"
 )
 
-// startOutdatedCluster returns a cluster of the last release whose cluster version is below paxos.OldestVersion, the
-// lowest that today's tree works with. --raise-after 0 keeps the version from rising. With isStored, the cluster starts
-// from the data directories in testdata, and otherwise blank.
-func startOutdatedCluster(t *testing.T, layout string, isStored bool) *mixedCluster {
+// startOutdatedCluster returns a cluster of the last release, on directories of testdata, whose cluster version is
+// below paxos.OldestVersion, the lowest that today's tree works with. --raise-after 0 keeps the version from rising.
+func startOutdatedCluster(t *testing.T, layout string) *mixedCluster {
 	t.Helper()
-	var m *mixedCluster
-	if isStored {
-		m = storedCluster{paxos.OldestVersion - 1, layout}.load(t, lastRelease(t))
-	} else {
-		m = newStoppedCluster(t, lastRelease(t), layouts[layout])
-	}
+	m := storedCluster{paxos.OldestVersion - 1, layout}.load(t, lastRelease(t))
 	m.addFlags("--raise-after=0")
 	m.Boot(2 * time.Minute)
 	m.CheckServes(m.IDs(paxos.ClientRole)[0], "held")
 	return m
 }
 
-// raiseVersion repeats paxosctl version --raise while it fails. Just after a machine has restarted, a learner of the
-// last release does not know yet which version that machine supports, and raises the version only part of the way.
+// raiseVersion repeats paxosctl version --raise while it fails. Just after a machine has restarted, a learner does
+// not know yet which version that machine supports.
 func (m *mixedCluster) raiseVersion() {
 	m.t.Helper()
 	m.await("paxosctl", "the version is raised", func(paxos.NodeID) string {
@@ -61,18 +55,12 @@ func (m *mixedCluster) raiseVersion() {
 // directory unchanged so that it can be rolled back.
 func TestNodeRefusesAClusterWithTooLowAVersion(t *testing.T) {
 	t.Parallel()
-	type setup struct {
-		layout   string
-		isStored bool
-	}
-	cases := testutil.Size([]setup{{"machines", true}},
-		[]setup{{"machines", true}, {"machines", false}, {"nodes", true}, {"nodes", false}})
-	for _, c := range cases {
-		t.Run(fmt.Sprintf("%s/stored=%t", c.layout, c.isStored), func(t *testing.T) {
+	for _, layout := range testutil.Size([]string{"machines"}, []string{"machines", "nodes"}) {
+		t.Run(layout, func(t *testing.T) {
 			t.Parallel()
-			m := startOutdatedCluster(t, c.layout, c.isStored)
+			m := startOutdatedCluster(t, layout)
 			processes, ignored := []paxos.NodeID{"acceptor1", "learner1", "client1", "proposer1"}, []string{}
-			if c.layout == "machines" { // a machine writes its lock file before it checks the version
+			if layout == "machines" { // a machine writes its lock file before it checks the version
 				processes, ignored = []paxos.NodeID{"m1"}, []string{"LOCK"}
 			}
 			for _, process := range processes {
@@ -82,7 +70,7 @@ func TestNodeRefusesAClusterWithTooLowAVersion(t *testing.T) {
 				if !strings.Contains(output, "paxosctl version --raise") {
 					t.Errorf("today's %s prints %q, want it to name paxosctl version --raise", process, output)
 				}
-				if c.layout == "machines" {
+				if layout == "machines" {
 					if out, err := m.ctl(todaysPrograms(t), "version", "--raise"); err == nil {
 						t.Errorf("a raise without %s succeeds: %s", process, out)
 					}
@@ -101,15 +89,15 @@ func TestNodeRefusesAClusterWithTooLowAVersion(t *testing.T) {
 }
 
 // TestNodeKeepsRunningBesideALearnerThatReportsAnOldVersion starts today's nodes (newcomers) beside the only running
-// learner (survivor) of a cluster whose version was raised. That learner is of the last release and has no snapshot, so
-// it reports version 1. Today's nodes cannot know the real version: their only directory is a learner's from before the
-// raise. They must not exit.
+// learner (survivor) of a cluster whose version was raised. That learner is of the last release, and reports the version
+// of its snapshot, which is from before the raise. Today's nodes cannot know the real version: their only directory is
+// a learner's from before the raise. They must not exit.
 func TestNodeKeepsRunningBesideALearnerThatReportsAnOldVersion(t *testing.T) {
 	t.Parallel()
 	for _, layout := range testutil.Size([]string{"machines"}, []string{"machines", "nodes"}) {
 		t.Run(layout, func(t *testing.T) {
 			t.Parallel()
-			m, outdated := startOutdatedCluster(t, layout, false), t.TempDir()
+			m, outdated := startOutdatedCluster(t, layout), t.TempDir()
 			survivor, newcomers := paxos.NodeID("m1"), []paxos.NodeID{"m2"}
 			if layout == "nodes" {
 				survivor, newcomers = "learner1", []paxos.NodeID{"learner2", "client1", "proposer1"}
@@ -123,8 +111,9 @@ func TestNodeKeepsRunningBesideALearnerThatReportsAnOldVersion(t *testing.T) {
 
 			m.startProcesses(survivor)
 			learner := m.IDs(paxos.LearnerRole)[0]
-			m.await(learner, "the survivor reports version 1", func(paxos.NodeID) string {
-				return jsonMismatch(m.query(string(learner)+" /health"), `{"cluster_version":{"version":"1"}}`)
+			m.await(learner, "the survivor reports the old version", func(paxos.NodeID) string {
+				return jsonMismatch(m.query(string(learner)+" /health"),
+					fmt.Sprintf(`{"cluster_version":{"version":"%d"}}`, paxos.OldestVersion-1))
 			})
 			m.setPrograms(todaysPrograms(t), newcomers...)
 			m.startProcesses(newcomers...)

@@ -8,16 +8,21 @@ import (
 	"net/url"
 	"slices"
 
+	"paxos/internal/base/codec"
 	"paxos/internal/kv"
 	"paxos/paxos"
 )
 
 // These helpers put commands that REST cannot send into the stored fixtures in testdata, and check that a stored
 // journal has them.
-//
-// frontEndOpcodes are the opcodes of kv.Flat, a transaction of the front ends for etcd and Consul, and kv.Renew, which
-// renews leases.
-var frontEndOpcodes = []byte{32, 33}
+
+// journalOpcodes lists opcodes by the cluster version that added them. The stored journals of that version and of all
+// later ones must have a command with each.
+var journalOpcodes = map[paxos.Number][]byte{
+	paxos.MembersVersion:     {32, 33},                 // kv.Flat and kv.Renew
+	paxos.QuotaVersion:       {39, 40, 41},             // kv.Skip, kv.Quota and kv.RemoveQuota
+	paxos.CredentialsVersion: {42, 43, 44, 45, 46, 47}, // see proposeCredentials
+}
 
 // proposeFrontEndCommands proposes the commands that the front ends for etcd and Consul use, in a new session. They
 // write a key that needs escaping, its annotation and a key that is not UTF-8, and they renew two leases.
@@ -69,13 +74,18 @@ func (m *mixedCluster) proposeConditional(session paxos.SessionID, key string) {
 	})
 }
 
-// proposeAsRoot opens a session, and proposes commands in it.
 func (m *mixedCluster) proposeAsRoot(session paxos.SessionID, bodies ...[]byte) {
+	m.t.Helper()
+	m.proposeAs(kv.Identity{User: kv.Root}, session, bodies...)
+}
+
+// proposeAs opens a session, and proposes a user's commands in it.
+func (m *mixedCluster) proposeAs(user kv.Identity, session paxos.SessionID, bodies ...[]byte) {
 	m.t.Helper()
 	commands := []paxos.Command{{Session: session, Sequence: 1, Body: kv.Encode(kv.Open{})}}
 	for i, body := range bodies {
 		commands = append(commands, paxos.Command{Session: session, Sequence: paxos.Sequence(i + 2),
-			Body: kv.AppendAs(nil, kv.Identity{User: kv.Root}, body)})
+			Body: kv.AppendAs(nil, user, body)})
 	}
 	status, text, err := m.Post("proposer1", "/propose?timeout=30s", map[string]any{"commands": commands})
 	if err != nil || status != http.StatusOK {
@@ -83,33 +93,50 @@ func (m *mixedCluster) proposeAsRoot(session paxos.SessionID, bodies ...[]byte) 
 	}
 }
 
-// lacksFrontEndCommands reports whether records lack a command of root with one of frontEndOpcodes.
-func lacksFrontEndCommands(records []paxos.Record) bool {
-	return slices.ContainsFunc(frontEndOpcodes, func(n byte) bool {
-		return !slices.ContainsFunc(rootCommands(records), func(body []byte) bool { return body[1] == n })
-	})
+// missingOpcodes returns the journalOpcodes that the records of a cluster version lack.
+func missingOpcodes(records []paxos.Record, version paxos.Number) (missing []byte) {
+	for since, opcodes := range journalOpcodes {
+		if since <= version {
+			missing = append(missing, opcodes...)
+		}
+	}
+	for _, body := range commandBodies(records) {
+		missing = slices.DeleteFunc(missing, func(opcode byte) bool { return len(body) > 1 && opcode == body[1] })
+	}
+	return missing
 }
 
 // lacksConditional reports whether records lack the conditional puts of journalKey.
 func lacksConditional(records []paxos.Record) bool {
 	want := conditionalBundle(journalKey)
-	return !slices.ContainsFunc(rootCommands(records), func(body []byte) bool { return bytes.Equal(body, want) })
+	return !slices.ContainsFunc(commandBodies(records), func(body []byte) bool { return bytes.Equal(body, want) })
 }
 
-// rootCommands returns the bodies of root's commands in records.
-func rootCommands(records []paxos.Record) (bodies [][]byte) {
-	root := kv.AppendAs(nil, kv.Identity{User: kv.Root}, nil)
+// commandBodies returns the bodies of the commands in records. A user's command is there with and without its user.
+func commandBodies(records []paxos.Record) (bodies [][]byte) {
 	for _, r := range records {
 		accepted, _ := r.(paxos.AcceptedRecord)
 		for _, p := range accepted.Proposals {
 			for _, c := range p.Value.Commands {
-				if body, isRoot := bytes.CutPrefix(c.Body, root); isRoot {
-					bodies = append(bodies, body)
+				if bodies = append(bodies, c.Body); kv.HasUser(c.Body) {
+					bodies = append(bodies, withoutUser(c.Body))
 				}
 			}
 		}
 	}
 	return bodies
+}
+
+// withoutUser returns the body that was passed to kv.AppendAs.
+func withoutUser(body []byte) []byte {
+	const opAsCredential = 42
+	r := codec.NewReader(body[2:])
+	r.String("user")
+	r.Uint("generation")
+	if body[1] == opAsCredential {
+		kv.ReadCredential(&r)
+	}
+	return r.Rest()
 }
 
 func lacksChecksums(records []paxos.Record) bool {

@@ -80,16 +80,19 @@ func (m *mixedCluster) checkStoredDirectories(from, pattern string) {
 	m.t.Helper()
 	m.copyDirectories(from)
 	records := m.journalRecords()
-	if filepath.Base(from) != "version1" && lacksFrontEndCommands(records) {
-		m.t.Errorf("the journal lacks one of the commands %v", frontEndOpcodes)
+	var version paxos.Number
+	_, err := fmt.Sscanf(filepath.Base(from), "version%d", &version)
+	testutil.Must(m.t, err)
+	if missing := missingOpcodes(records, version); len(missing) > 0 {
+		m.t.Errorf("the journal of version %d lacks the commands %v", version, missing)
 	}
-	if filepath.Base(from) >= fmt.Sprint("version", paxos.MachinesVersion) && lacksConditional(records) {
+	if version >= paxos.MachinesVersion && lacksConditional(records) {
 		m.t.Error("the journal lacks a bundle of conditional puts")
 	}
-	if filepath.Base(from) >= fmt.Sprint("version", paxos.LimitVersion) && lacksLimit(records) {
+	if version >= paxos.LimitVersion && lacksLimit(records) {
 		m.t.Error("the journal lacks a learner's limit")
 	}
-	if filepath.Base(from) >= fmt.Sprint("version", paxos.ChecksumsVersion) && lacksChecksums(records) {
+	if version >= paxos.ChecksumsVersion && lacksChecksums(records) {
 		m.t.Error("the journal lacks a value with checksums")
 	}
 	kinds := map[paxos.RecordKind]int{}
@@ -106,6 +109,10 @@ func (m *mixedCluster) checkStoredDirectories(from, pattern string) {
 	}
 	testutil.Must(m.t, m.Start("acceptor1", "learner1"))
 	m.t.Logf("%d answers were compared; records by kind: %v", m.compareAnswers(from), kinds)
+	if version >= paxos.CredentialsVersion {
+		m.checkCredentials(snapshotUser)
+		m.checkCredentials(journalUser)
+	}
 }
 
 func (m *mixedCluster) copyDirectories(from string) {
@@ -253,6 +260,7 @@ func (m *mixedCluster) fill() {
 	m.proposeOwners(3)
 	m.proposeConditional(5, "conditional/in a snapshot")
 	m.proposeFrontEndCommands(1, "in a snapshot")
+	m.proposeCredentials(7, snapshotUser)
 	var many []string
 	for i := range 150 {
 		many = append(many, fmt.Sprintf("PUT /kv/many/%d - %d", i%3, i))
@@ -269,6 +277,7 @@ func (m *mixedCluster) fill() {
 	m.proposeOwners(4)
 	m.proposeConditional(6, journalKey)
 	m.proposeFrontEndCommands(2, "in the journal")
+	m.proposeCredentials(8, journalUser)
 	m.sendRequests(slices.Concat(undoRequests("in-the-journal"), quotaRequests("many/", "b2")))
 }
 
