@@ -60,7 +60,7 @@ func TestCertificateCarriesItsNamesAndUsages(t *testing.T) {
 	template, err = ForOperator("a/b c", "bob/x")
 	operator := issue("bob", template, err)
 
-	for c, want := range map[*x509.Certificate]Names{node: {Nodes: nodes}, user: {User: "Zoë"},
+	for c, want := range map[*x509.Certificate]Names{node: {Nodes: nodes}, user: {User: "Zoë", Stamp: stampOf(user)},
 		operator: {Operator: "bob/x"}} {
 		if diff := cmp.Diff(want, NamesIn(c, "a/b c")); diff != "" {
 			t.Error(diff)
