@@ -119,6 +119,13 @@ func (g *Gossip) AcceptsPlain() bool {
 	return slices.ContainsFunc(g.Keys(), func(key []byte) bool { return key == nil })
 }
 
+// FileAllowsPlain reports whether a process with this key file would accept gossip without a key. It returns false for
+// an unusable file, with which gossip does not start.
+func FileAllowsPlain(path string) bool {
+	set, err := readKeys(path)
+	return err == nil && set.plain.receives
+}
+
 // keyring keeps memberlist's keys in sync with a file. Only sharedKeys is safe for concurrent use.
 type keyring struct {
 	path    string

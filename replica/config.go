@@ -41,8 +41,8 @@ type Config struct {
 	// TLSCert, TLSKey and TLSAuthority are PEM files, as paxosctl certs writes them for a machine. With them only nodes
 	// and operators of the cluster can send messages or read the state. GossipKey is a file that protects gossip.
 	TLSCert, TLSKey, TLSAuthority, GossipKey string
-	// Insecure allows a new cluster without these four files, although other hosts can reach it. Anybody who reaches a
-	// port can then read and change the state.
+	// Insecure lets the replica open without these four files, although other hosts can reach it. Anybody who reaches
+	// a port can then read and change the state.
 	Insecure bool
 	// KeyLife is how long [Replica.ProposeOnce] remembers a key: at least a second, and by default 24 hours. Give all
 	// replicas the same value, because the value sent with the latest key applies to all keys.

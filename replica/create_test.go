@@ -46,23 +46,19 @@ func TestReplicasStartAtTheNewestVersion(t *testing.T) {
 	}
 }
 
-func TestInitOfExposedReplicasNeedsInsecure(t *testing.T) {
+func TestOpenOfAnExposedReplicaNeedsInsecure(t *testing.T) {
 	t.Parallel()
-	o := withReplicas(3, "--bind=0.0.0.0")
-	o.Stopped = true
-	runOnDisk(t, o, func(t *testing.T, c diskCluster) {
-		c.Start()
-		for _, err := range []error{c.replica(0).Init(timeoutCtx(t, time.Minute)),
-			c.replica(0).InitFrom(timeoutCtx(t, time.Minute), snapshotOf(t, diskContents{Index: 1}))} {
-			if err == nil || !strings.Contains(err.Error(), "Config.Insecure") {
-				t.Errorf("a new cluster: %v", err)
-			}
+	runOnDisk(t, withReplicas(1), func(t *testing.T, c diskCluster) {
+		propose(t, c.replica(0), "a")
+		h := c.Hosts[0]
+		h.Stop()
+		h.Flags = []string{"--bind=0.0.0.0"}
+		h.Start()
+		if err := h.Wait(); err == nil || !strings.Contains(err.Error(), "GossipKey, or else Config.Insecure") {
+			t.Errorf("Open = %v, want an error with both ways out", err)
 		}
-		for _, h := range c.Hosts {
-			h.Stop()
-			h.Configure = func(c *replica.Config) { c.Insecure = true }
-		}
+		h.Configure = func(c *replica.Config) { c.Insecure = true }
 		c.Start()
-		testutil.Must(t, c.replica(0).Init(timeoutCtx(t, time.Minute)))
+		propose(t, c.replica(0), "b")
 	})
 }

@@ -39,7 +39,7 @@ func (r *Replica) Init(ctx context.Context) error {
 	return r.awaitService(ctx)
 }
 
-// withAccessAdvice rewords the refusal to create an unprotected cluster in terms of Config, and returns other errors
+// withAccessAdvice rewords the refusal to create a partly open cluster in terms of Config, and returns other errors
 // unchanged.
 func withAccessAdvice(err error) error {
 	if p, ok := errors.AsType[*httpbase.ProblemDetails](err); ok && p.Kind() == "open-cluster" {

@@ -87,13 +87,12 @@ type Health struct {
 	// without TLS.
 	TLSRequire  string `json:"tls_require,omitempty"`
 	TLSEnforced string `json:"tls_enforced,omitempty"`
-	// Access says how the node's settings would protect a new cluster. With "users" or "certificates" the cluster is
-	// closed to anonymous callers. With "insecure" or "loopback" it is open. With "exposed" the node refuses to create
-	// it.
+	// Access says what the node's settings rely on to keep other hosts out: "users", "certificates", "loopback", or
+	// nothing, which is "insecure".
 	Access string `json:"access,omitempty"`
 	// PlainGossip reports whether the node accepts gossip without a key.
 	PlainGossip bool `json:"plain_gossip,omitempty"`
-	// Users is set only by learners of the store: UsersEnabled, UsersDisabled or UsersPending.
+	// Users is set by learners of the store, and to UsersMissing also by client services.
 	Users string `json:"users,omitempty"`
 	// Revision is that of a learner's own copy of the store. Other nodes omit it.
 	Revision paxos.Number `json:"revision,omitempty"`
@@ -123,11 +122,13 @@ type Health struct {
 	Strangers []Stranger `json:"strangers,omitempty"`
 }
 
-// The values of Health.Users. While users are pending, a learner serves only operators.
+// The values of Health.Users. While users are pending or missing, a node serves only operators. Pending users come by
+// themselves, and missing users must be enabled by an operator.
 const (
 	UsersEnabled  = "enabled"
 	UsersDisabled = "disabled"
 	UsersPending  = "pending"
+	UsersMissing  = "missing"
 )
 
 // Fit reports whether the node can do its job, whatever the state of the other nodes. A fit acceptor votes.

@@ -4,6 +4,7 @@ import (
 	"context"
 	"time"
 
+	"paxos/client/api"
 	"paxos/internal/base/sleep"
 	"paxos/internal/base/tuning"
 	"paxos/internal/kv"
@@ -16,10 +17,9 @@ import (
 // that starts at closeRetry.
 const closeEvery, closeRetry = time.Second, 50 * time.Millisecond
 
-// enforceClosedClusters enables users in each cluster that was created closed, which means that callers need
-// credentials. It runs until ctx ends, because a recovery moves a running client service to another cluster, whose
-// state may predate the users.
-func (n *storeNode) enforceClosedClusters(ctx context.Context) {
+// awaitUsers makes sure that users are enabled, if this client service needs them. It runs until ctx ends, because a
+// recovery moves a running client service to another cluster, whose state may predate the users.
+func (n *storeNode) awaitUsers(ctx context.Context) {
 	var closed paxos.ClusterID // the last cluster in which users are known to be enabled
 	for pause := closeRetry; n.Settings.IsProtected() && sleep.For(ctx, pause); {
 		switch cluster := n.Shared.Cluster(); {
@@ -27,11 +27,53 @@ func (n *storeNode) enforceClosedClusters(ctx context.Context) {
 			pause = 4 * closeRetry
 		case cluster == closed || !n.Shared.NeedsUsers():
 			pause = tuning.UntilNext(closeEvery)
-		case n.enableUsers(ctx) == nil:
+		case n.confirmUsers(ctx):
 			closed = cluster
 		default:
 			pause = min(2*pause, closeEvery)
 		}
+	}
+}
+
+// confirmUsers asks a learner whether users are enabled, and reports whether they are now. In a cluster that was
+// created closed, it enables them.
+func (n *storeNode) confirmUsers(ctx context.Context) bool {
+	login, err := n.Learners.Login(ctx, store.Credentials{Certificate: kv.Root}, 0)
+	if err != nil {
+		return false
+	}
+	// A login that names a user proves that users are enabled. A locked login proves nothing: it comes from a learner
+	// that serves only operators.
+	isEnabled := login.User != "" && !login.IsLocked() || n.isClosed() && n.enableUsers(ctx) == nil
+	n.hasUsers.Store(isEnabled)
+	n.noteMissingUsers(login.User == "" && n.Shared.NeedsUsersFromOperator())
+	return isEnabled
+}
+
+// noteMissingUsers records whether the node waits for an operator to enable users, and logs when that begins.
+func (n *storeNode) noteMissingUsers(areMissing bool) {
+	if wereMissing := n.missesUsers.Swap(areMissing); areMissing && !wereMissing {
+		err := n.Shared.UsersMissing()
+		n.Log.Warnf("%s: %s", err.Detail, err.Hint)
+	}
+}
+
+// checkUsers returns an error if the node is not ready, because it needs users that its cluster may lack. That stops a
+// rolling restart at the first such node. A client service is not ready until a learner has confirmed the users.
+func (n *storeNode) checkUsers() error {
+	if n.Shared.NeedsUsersFromOperator() && (n.missesUsers.Load() || n.Store != nil && !n.hasUsers.Load()) {
+		return n.Shared.UsersMissing()
+	}
+	return nil
+}
+
+// addMissingUsers says in the answer of /health that the node waits for an operator to enable users.
+func (n *storeNode) addMissingUsers(h *api.Health) {
+	if !n.missesUsers.Load() || !n.Shared.NeedsUsersFromOperator() {
+		return
+	}
+	if h.Users = api.UsersMissing; h.Status == "ok" {
+		h.Status, h.Why = "unavailable", n.Shared.UsersMissing().Detail
 	}
 }
 
@@ -42,12 +84,6 @@ func (n *storeNode) isClosed() bool { return n.Settings.TLS.On() && n.cluster().
 // may have set it in the backup of an open cluster. The commands name no user, so the state machine refuses them once
 // users are enabled. Several client services may therefore do this at once.
 func (n *storeNode) enableUsers(ctx context.Context) error {
-	login, err := n.Learners.Login(ctx, store.Credentials{Certificate: kv.Root}, 0)
-	// A login that names a user proves that users are enabled. A locked login proves nothing: it comes from a learner
-	// that serves only operators.
-	if err != nil || login.User != "" && !login.IsLocked() {
-		return err
-	}
 	for _, command := range []any{kv.AddUser{Name: kv.Root}, kv.ChangePassword{Name: kv.Root},
 		kv.GrantRole{User: kv.Root, Role: kv.Root}, store.EnableUsers()} {
 		_, err := n.Store.Do(ctx, store.Call{}, command)

@@ -9,6 +9,7 @@ import (
 
 	"github.com/sirupsen/logrus"
 
+	"paxos/client/api"
 	"paxos/internal/kv"
 	"paxos/internal/node"
 	"paxos/internal/store"
@@ -86,7 +87,7 @@ func (f *rightsFile) save(users *kv.Users, create bool) {
 // up.
 func (n *storeNode) guardRights() {
 	file, ifMissing := &n.stateMachine.rights, uint64(0)
-	mayHaveUsers := n.Settings.TLS.ForNodes() && !n.Settings.Insecure
+	mayHaveUsers := n.Settings.TLS.ForNodes()
 	if mayHaveUsers {
 		ifMissing = store.UnknownRights
 	}
@@ -94,5 +95,6 @@ func (n *storeNode) guardRights() {
 	// Once the learner serves everybody, a missing file is created, so that the next start need not wait.
 	n.Loop.AfterTurns(func() {
 		file.save(n.stateMachine.Users(), mayHaveUsers && !file.exists() && !n.Reader.IsLocked())
+		n.noteMissingUsers(n.Reader.UsersState() == api.UsersMissing)
 	})
 }

@@ -46,6 +46,8 @@ type storeNode struct {
 	flat          *flat.Store         // a client service's store for etcd's and Consul's APIs
 	served        *metrics.OpenCounts // reads, by the learner that answered
 	frontEnds     frontEnds           // etcd's API, Consul's API and DNS
+	hasUsers      atomic.Bool         // a learner has told this client service that users are enabled
+	missesUsers   atomic.Bool         // the node is known to need users that only an operator can enable
 }
 
 func (p *process) settingsOf(role paxos.RoleName) *storeconfig.Settings {
@@ -124,7 +126,7 @@ func (n *storeNode) start() (err error) {
 		if n.Host != nil { // in a machine, reads reach the learner of this process by a function call
 			n.Learners.Own = n.process.reader.Load
 		}
-		n.Store, n.Logins = store.New(n.Shared, n.Learners), logins.New(n.Shared, n.Learners)
+		n.Store, n.Logins = store.New(n.Shared, n.Learners), logins.New(n.Shared, n.Shared.RequireUsers(n.Learners))
 		n.Store.IsPending, n.Store.Applied = n.Role.Session.IsPending, n.Role.Session.Applied
 		n.flat = flat.New(flat.Options{Writes: n.Store, Source: n.Learners, Logins: n.Logins,
 			OpenState: n.Learners.OpenState, Warn: n.Log.Warnf})
@@ -133,6 +135,7 @@ func (n *storeNode) start() (err error) {
 		}
 	}
 	n.Describe = n.addHealth // adds the store's fields to /health
+	n.CheckUsers = n.checkUsers
 	n.logConnectionLimit()
 	n.findInjectedFaults() // only in a cluster of paxosctl local, which can simulate network cuts
 	n.listenForFrontEnds()
@@ -155,6 +158,7 @@ func (n *storeNode) addHealth(h *api.Health) {
 	if n.Reader != nil {
 		h.Users, h.Revision = n.Reader.UsersState(), paxos.Number(n.Reader.Revision())
 	}
+	n.addMissingUsers(h)
 	if n.stateMachine != nil && h.Disk != nil {
 		n.stateMachine.lost.Load().describe(h.Disk)
 		if volume := n.stateMachine.volume.Load(); volume != nil {
@@ -186,7 +190,7 @@ func (n *storeNode) Run(ctx context.Context, server *routes.Server) {
 		running.Go(func() { n.repairValues(ctx) })
 	}
 	if n.Store != nil {
-		running.Go(func() { n.enforceClosedClusters(ctx) })
+		running.Go(func() { n.awaitUsers(ctx) })
 	}
 	if n.Host == nil { // a machine reports once for all its nodes, in RunMachine
 		running.Go(func() { n.process.reportToSystemd(ctx, server, n.Log) })

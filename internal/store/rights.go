@@ -1,6 +1,7 @@
 package store
 
 import (
+	"context"
 	"errors"
 	"fmt"
 	"math"
@@ -14,8 +15,8 @@ import (
 )
 
 // A learner checks each read against the users in the state that it reads. That state may be older than rights that the
-// learner has applied before, or may still lack the users of a closed cluster (one created to require logins). The
-// learner is then "locked", and serves only operators.
+// learner has applied before, or may lack the users that the node needs (Node.NeedsUsers). The learner is then
+// "locked", and serves only operators.
 
 // UnknownRights is the argument of RequireRights for a learner that cannot tell which revision of the users it has
 // applied before. The learner is then locked until it has caught up.
@@ -28,6 +29,11 @@ var operator = kv.Identity{User: kv.Root}
 // its place, which proves nothing: see Caller.ForwardedCredentials. operatorTTL is too short for the login to be
 // cached.
 const operatorToken, operatorTTL = "operator", time.Minute
+
+// operatorLogin returns an operator's login at a node that serves only operators.
+func operatorLogin() Login {
+	return Login{Identity: operator, Root: true, Token: operatorToken, Until: time.Now().Add(operatorTTL)}
+}
 
 // ForwardedCredentials returns the credentials of a request that this caller forwards to a learner. It treats
 // operatorToken from a client service as root's certificate, because a client service sends that token only after it
@@ -43,14 +49,48 @@ func (c Caller) ForwardedCredentials(proof Credentials) Credentials {
 // IsLocked reports whether the login comes from a learner that serves only operators.
 func (l Login) IsLocked() bool { return l.Identity == operator }
 
-// NeedsUsers reports whether the node's cluster was created closed, and relies on logins to keep outsiders out. A node
-// that does not know its cluster yet decides by its settings alone.
+// NeedsUsers reports whether the node relies on logins to keep outsiders out, and so serves only operators while users
+// are not enabled. A node on loopback needs users only if its cluster was created closed, or may yet be.
 func (n *Node) NeedsUsers() bool {
 	if !n.Settings.IsProtected() || n.Settings.TLS.NeedsCertificate() {
 		return false
 	}
 	cluster := n.Cluster()
-	return cluster.IsZero() || cluster.IsClosed()
+	return cluster.IsZero() || cluster.IsClosed() || n.Settings.IsReachable()
+}
+
+// NeedsUsersFromOperator reports whether the node needs users that only an operator can enable. A cluster that was
+// created closed enables them itself. Any other must not, because that would lock out its programs at all nodes.
+func (n *Node) NeedsUsersFromOperator() bool {
+	return n.NeedsUsers() && !n.Cluster().IsZero() && !n.Cluster().IsClosed()
+}
+
+// UsersMissing returns the error of a node that needs users, while its cluster has none.
+func (n *Node) UsersMissing() *serve.Error {
+	return serve.NewError(serve.Behind,
+		fmt.Sprintf("%s serves only operators: it has no --insecure, and finds no users enabled", n.Settings.ID),
+		access.UsersAdvice)
+}
+
+// RequireUsers returns the Authority for a client service that asks learners. A learner with other settings may answer
+// that no login is needed, and the state machine would then apply anybody's write. If this node needs users, the result
+// answers as a locked learner does instead.
+func (n *Node) RequireUsers(learners Authority) Authority { return usersGuard{learners, n} }
+
+type usersGuard struct {
+	Authority
+	node *Node
+}
+
+func (g usersGuard) Login(ctx context.Context, c Credentials, ttl time.Duration) (Login, error) {
+	login, err := g.Authority.Login(ctx, c, ttl)
+	switch {
+	case err != nil || login.User != "" || !g.node.NeedsUsers():
+		return login, err
+	case c == Credentials{Certificate: kv.Root}:
+		return operatorLogin(), nil
+	}
+	return Login{}, g.node.UsersMissing()
 }
 
 // PrepareChange returns the command to submit for a change of users, or why the change is refused. Without TLS nobody
@@ -62,16 +102,11 @@ func (n *Node) PrepareChange(change any) (any, error) {
 	if fail := kv.CheckVersion(change, n.Version()); fail != nil {
 		return nil, FailureError(fail)
 	}
-	_, enables := change.(kv.EnableUsers)
-	_, disables := change.(kv.DisableUsers)
-	switch s := n.Settings; {
-	case enables && !s.TLS.ForNodes() && s.Access() == access.Exposed:
-		return nil, serve.Invalid(errors.New("users protect nothing without TLS between the nodes: an acceptor gives "+
-			"all values to anybody who reaches it"), "nothing was changed; "+access.Advice(false))
-	case disables && n.NeedsUsers():
-		return nil, serve.Invalid(errors.New("this cluster was made closed, and needs its users"),
+	if _, disables := change.(kv.DisableUsers); disables && n.NeedsUsers() {
+		return nil, serve.Invalid(errors.New("this cluster is closed, and needs its users"),
 			"nothing was changed; to open it to anybody, first restart all nodes with --insecure (PAXOS_INSECURE=true)")
-	case s.TLS.On():
+	}
+	if n.Settings.TLS.On() {
 		return change, nil
 	}
 	return kv.KeepRootLogin(change), nil
@@ -99,16 +134,22 @@ func (r *Reader) IsLocked() bool {
 	return users == nil || r.isLockedWith(users)
 }
 
-// UsersState returns whether users are enabled, disabled, or pending because the learner is locked, for
-// api.Health.Users.
+// UsersState returns the value for api.Health.Users.
 func (r *Reader) UsersState() string {
-	switch {
-	case r.IsLocked():
+	switch users := r.users.Load(); {
+	case users != nil && r.isMissingUsers(users):
+		return api.UsersMissing
+	case users == nil || r.isLockedWith(users):
 		return api.UsersPending
-	case r.users.Load().Enabled():
+	case users.Enabled():
 		return api.UsersEnabled
 	}
 	return api.UsersDisabled
+}
+
+// isMissingUsers reports whether the learner stays locked until an operator enables users.
+func (r *Reader) isMissingUsers(users *kv.Users) bool {
+	return !users.Enabled() && users.Revision() >= r.minUsersRevision.Load() && r.NeedsUsersFromOperator()
 }
 
 func (r *Reader) isLockedWith(users *kv.Users) bool {
@@ -122,6 +163,9 @@ func (r *Reader) admit(users *kv.Users, who kv.Identity) error {
 	}
 	if r.Cluster().IsZero() {
 		return r.NoCluster()
+	}
+	if r.isMissingUsers(users) {
+		return r.UsersMissing()
 	}
 	hint := "try again; if no quorum returns, use an operator's certificate, or see paxosctl recover"
 	if !r.Settings.TLS.On() {

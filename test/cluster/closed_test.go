@@ -7,7 +7,6 @@ import (
 	"fmt"
 	"io"
 	"net/http"
-	"net/netip"
 	"os"
 	"path/filepath"
 	"slices"
@@ -58,10 +57,10 @@ func (c *driver) wantOutput(line string, code int, texts ...string) {
 }
 
 // startOutsider starts a caller without credentials, which keeps trying to read and to write ("plant" keys and users)
-// at every port of the cluster.
-func (c *driver) startOutsider() *outsider.Outsider {
+// at every port of these hosts, or else of all hosts.
+func (c *driver) startOutsider(ids ...paxos.NodeID) *outsider.Outsider {
 	var ports []outsider.Port
-	for _, h := range c.cluster.Hosts {
+	for _, h := range c.hosts(ids...) {
 		for _, role := range paxos.Roles() {
 			if h.Has(role) {
 				ports = append(ports, outsider.Port{API: role, Address: h.Address(testcluster.Port(role))})
@@ -113,7 +112,7 @@ func TestClosedClusterNeverServesAnOutsider(t *testing.T) {
 					c.awaitCtl("explain", exit.OK, "access: closed: callers need a user")
 				}
 				c.wantOutput("get private", exit.OK, "v")
-				c.wantOutput("auth disable", exit.Usage, "made closed", "--insecure")
+				c.wantOutput("auth disable", exit.Usage, "is closed", "--insecure")
 				for _, line := range []string{"get --prefix planted", "get --prefix +", "user list"} {
 					if _, out := c.ctl(line); strings.Contains(out, "planted\n") || strings.Contains(out, "+\n") {
 						t.Errorf("paxosctl %s:\n%s", line, out)
@@ -126,9 +125,7 @@ func TestClosedClusterNeverServesAnOutsider(t *testing.T) {
 
 func TestClosedClusterServesItsProgramAndDiscovery(t *testing.T) {
 	runClosedCluster(t, 3, func(_ *testing.T, c *driver) {
-		for i, h := range c.cluster.Hosts { // on loopback, credentials may always be sent
-			h.IP = netip.AddrFrom4([4]byte{192, 0, 2, byte(i + 1)})
-		}
+		c.leaveLoopback() // on loopback, credentials may always be sent
 		c.start()
 		c.mustCtl("init")
 		app, m1 := c.addAppUser(), c.host("m1")
@@ -148,16 +145,13 @@ func TestClosedClusterServesItsProgramAndDiscovery(t *testing.T) {
 	})
 }
 
-func TestOpenClusterNeedsConsent(t *testing.T) {
-	const exposed = "--bind=0.0.0.0"
-	o := machinesWithoutTLS(3, exposed)
-	o.Stopped = true
-	runWithDriver(t, o, func(t *testing.T, c *driver) {
+func TestNewClusterMustNotBePartlyOpen(t *testing.T) {
+	runClosedCluster(t, 3, func(t *testing.T, c *driver) {
 		c.host("m1").Flags = []string{"--insecure=true"}
 		c.start()
 		c.cluster.Sleep(2 * time.Second)
 		for _, line := range []string{"init", "restore " + firstVersionBackup(c.t)} {
-			c.wantOutput(line, exit.Usage, "can reach m2, m3", "TLS and a gossip key", "--insecure")
+			c.wantOutput(line, exit.Usage, "closed at m2, m3", "TLS and a gossip key", "--insecure")
 		}
 		if _, out := c.ctl("explain"); !strings.Contains(out, "first start all nodes with TLS") {
 			t.Errorf("explain recommends an init that is refused:\n%s", out)
@@ -165,35 +159,6 @@ func TestOpenClusterNeedsConsent(t *testing.T) {
 		c.must(c.host("m1").Do(paxos.AcceptorRole, "POST /init", "").Want(http.StatusBadRequest, "open-cluster"))
 		c.restartWith("--insecure=true")
 		c.mustCtl("init") // succeeds, so the refused commands changed nothing
-		c.mustCtl("put k v")
-
-		// An existing cluster keeps its mode.
-		c.restartWith("--insecure=false")
-		c.awaitCtl("explain", exit.OK, "access: open")
-		c.must(c.host("m1").Do(paxos.ClientRole, "PUT /auth/users/root", `{"password":"x"}`).Err())
-		c.mustCtl("user grant-role root root")
-		c.wantOutput("auth enable", exit.Usage, "without TLS", "--insecure")
-		c.kill()
-		c.loseDisks("m2-acceptor", "m3-acceptor")
-		c.start()
-		c.runRecovery("")
-		c.wantOutput("get k", exit.OK, "v")
-	})
-}
-
-func TestMachineRefusesToInitialiseItselfOpen(t *testing.T) {
-	o := machinesWithoutTLS(1, "--consul-listen=0.0.0.0:8500")
-	o.Stopped = true
-	runWithDriver(t, o, func(t *testing.T, c *driver) {
-		m1 := c.host("m1")
-		m1.Start()
-		if err := m1.Wait(); err == nil || !strings.Contains(err.Error(), "--insecure") || len(m1.Disk.Files()) > 0 {
-			t.Errorf("the machine ends with %v, and has the files %q", err, m1.Disk.Files())
-		}
-		c.restartWith("--insecure=true")
-		c.awaitCtl("put k v", exit.OK, "")
-		c.restartWith("--insecure=false")
-		c.awaitCtl("get k", exit.OK, "v")
 	})
 }
 

@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"paxos/client/api"
+	"paxos/internal/base/human"
 	"paxos/internal/security/access"
 	"paxos/internal/security/tlsnet"
 	"paxos/paxos"
@@ -54,6 +55,8 @@ func findAccess(nodes []NodeStatus) accessVerdict {
 		return closedAccess(healths, "callers need a user")
 	case anyUsers(api.UsersPending):
 		return closedAccess(healths, "only operators are served, until a learner has the newest users")
+	case anyUsers(api.UsersMissing):
+		return closedAccess(healths, "only operators are served, until users are enabled")
 	}
 	return accessVerdict{Sentence: "unknown: no learner says whether users are enabled"}
 }
@@ -89,4 +92,18 @@ func newClusterAccessRemedy(nodes []NodeStatus) string {
 		return fmt.Sprintf("first %s: %v", advice, err)
 	}
 	return ""
+}
+
+// suggestUsers names the nodes that wait for an operator to enable users.
+func (e *Explanation) suggestUsers() {
+	var waiting []paxos.NodeID
+	for _, x := range slices.Concat(e.Learners, e.Clients) {
+		if x.Health != nil && x.Health.Users == api.UsersMissing {
+			waiting = append(waiting, x.ID)
+		}
+	}
+	if len(waiting) > 0 {
+		e.addRemedy("", fmt.Sprintf("only operators are served at %s, because users are not enabled: %s",
+			human.List(waiting), access.UsersAdvice))
+	}
 }

@@ -11,11 +11,12 @@ func TestAccessIsClosedOnlyIfAllNodesSaySo(t *testing.T) {
 	learner := func(tls, users string) api.Health { return api.Health{TLSEnforced: tls, Users: users} }
 	// Each case maps the expected start of the verdict to the nodes' health reports.
 	for want, healths := range map[string][]api.Health{
-		"unknown: no node":                     {},
-		"unknown: no learner":                  {learner("all", "")},
-		"closed: callers need a user":          {learner("all", "enabled"), learner("all", "pending")},
-		"closed: callers need a user, and may": {learner("nodes", "enabled")},
-		"closed: only operators":               {learner("all", "pending")},
+		"unknown: no node":                               {},
+		"unknown: no learner":                            {learner("all", "")},
+		"closed: callers need a user":                    {learner("all", "enabled"), learner("all", "pending")},
+		"closed: callers need a user, and may":           {learner("nodes", "enabled")},
+		"closed: only operators":                         {learner("all", "pending")},
+		"closed: only operators are served, until users": {learner("all", "missing")},
 		"closed: callers need a certificate": {
 			{TLSEnforced: "certificates", NeedsCertificate: true, Users: "disabled"}},
 		"closed: only nodes and operators": {{TLSEnforced: "all", Custom: true}},

@@ -40,6 +40,7 @@ func (e *Explanation) suggestRemedies() {
 	defer e.suggestTLS() // last, because some remedies are given only if there is no other
 	e.suggestInspection()
 	e.suggestForming()
+	e.suggestUsers()
 	e.suggestLists()
 	e.suggestHeal()
 	e.suggestMTU()

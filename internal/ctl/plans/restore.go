@@ -139,8 +139,7 @@ func NewRestore(nodes []diagnose.NodeStatus, backup paxos.Digest, wanted Revisio
 }
 
 // applyAccessMode marks the id of a new cluster as closed, if the nodes' settings ask for that. A closed cluster serves
-// only callers with credentials. It returns an error if the cluster would be open to anybody without the operator's
-// consent.
+// only callers with credentials. It returns an error if only some nodes ask for that.
 func applyAccessMode(id paxos.ClusterID, nodes []diagnose.NodeStatus) (paxos.ClusterID, error) {
 	isClosed, advice, err := diagnose.CheckNewCluster(nodes)
 	if err != nil {

@@ -39,6 +39,8 @@ type Parts struct {
 	LocalFaults *local.Faults
 	// Describe, if not nil, adds the store's part to the node's health.
 	Describe func(*api.Health)
+	// CheckUsers, if not nil, returns an error if the node is not ready because the store lacks users.
+	CheckUsers func() error
 }
 
 // Server implements routes.Frontend.
@@ -147,6 +149,14 @@ func (s *Server) AddHealth(h *api.Health) {
 	if s.parts.Describe != nil {
 		s.parts.Describe(h)
 	}
+}
+
+// CheckReady implements routes.Frontend.
+func (s *Server) CheckReady() error {
+	if s.parts.CheckUsers == nil {
+		return nil
+	}
+	return s.parts.CheckUsers()
 }
 
 // WaitForStreams implements routes.Frontend.

@@ -63,7 +63,7 @@ func (m *Machine) Run(ctx context.Context) (err error) {
 	defer o.Network.EndLookups()
 	common := *s.Nodes[0]
 	common.ID = paxos.NodeID(s.Name)
-	if err := o.checkAloneAccess(s); err != nil {
+	if err := o.checkExposure(s.Nodes...); err != nil {
 		return err
 	}
 	if dir := s.Common.Data; dir != "" {

@@ -8,34 +8,11 @@ import (
 	"time"
 
 	"paxos/internal/base/sleep"
-	"paxos/internal/disk/wal"
 	"paxos/internal/node/config"
-	"paxos/internal/security/access"
 	"paxos/paxos"
 )
 
 const initialiseEvery = 20 * time.Millisecond
-
-// checkAloneAccess refuses a one-machine cluster (s.Alone) that would initialise itself as open to all callers, unless
-// the operator has asked for that.
-func (o Options) checkAloneAccess(s *config.Machine) error {
-	if !s.Alone {
-		return nil
-	}
-	nodes := map[paxos.NodeID]access.Mode{}
-	for _, n := range s.Nodes {
-		if nodes[n.ID] = n.Access(); !n.HasDisk() {
-			continue
-		}
-		if stored, _, err := wal.ReadIdentity(o.Disk, n.Data); err != nil || !stored.Cluster.IsZero() {
-			return nil // the node reports an error when it opens the directory
-		}
-	}
-	if _, err := access.CheckNewCluster(nodes); err != nil {
-		return fmt.Errorf("%w: %w; %s", ErrUsage, err, access.Advice(o.Custom))
-	}
-	return nil
-}
 
 // initialiseAlone initialises a cluster of one machine, if both of its directories are empty. It returns when nothing
 // is left to do, or when ctx ends.

@@ -63,6 +63,9 @@ func newInstance(s *config.Settings, o Options) *instance {
 // node's ports and files are closed.
 func Run(ctx context.Context, s *config.Settings, o Options) error {
 	defer o.Network.EndLookups()
+	if err := o.checkExposure(s); err != nil {
+		return err
+	}
 	if err := o.awaitOwnNames(ctx, s); err != nil || ctx.Err() != nil {
 		return err
 	}

@@ -18,6 +18,16 @@ import (
 // it in their handshakes, and store it in their directories.
 const ruleRetry = time.Second
 
+// checkExposure refuses the start of a process if the settings of one of its nodes expose the data.
+func (o Options) checkExposure(nodes ...*config.Settings) error {
+	for _, s := range nodes {
+		if err := s.CheckExposure(o.Custom); err != nil {
+			return fmt.Errorf("%w: %w", ErrUsage, err)
+		}
+	}
+	return nil
+}
+
 // sharePolicy makes the nodes of a process share one tlsnet.Policy, which starts from the requirement stored in their
 // directories. It fails if they have no certificate, and their cluster requires TLS.
 func (e Environment) sharePolicy(nodes ...*config.Settings) error {
@@ -34,7 +44,7 @@ func (e Environment) sharePolicy(nodes ...*config.Settings) error {
 		case rule.Require != tlsnet.RequireNone:
 			return fmt.Errorf("%w: this node's cluster requires TLS (%s says %s). If the other nodes run without TLS, "+
 				"delete that file. Otherwise set --tls-cert, --tls-key and --tls-ca; to turn TLS off, first restart "+
-				"one node at a time with these and --tls-require none, and run paxosctl lower-tls",
+				"one node at a time with these, --insecure and --tls-require none, and run paxosctl lower-tls",
 				ErrUsage, rulePath(s), rule.Require)
 		}
 	}

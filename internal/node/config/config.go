@@ -35,7 +35,7 @@ type Settings struct {
 	TLS             TLS
 	Insecure        bool
 	Local           bool
-	// OtherListeners are the addresses of the application's own ports, or "". They are not a flag.
+	// OtherListeners are the addresses of the application's own ports that serve data, or "". They are not a flag.
 	OtherListeners []string
 
 	Acceptors []string
@@ -97,7 +97,7 @@ func Flags(set *pflag.FlagSet, role paxos.RoleName) *Settings {
 			"read again when it changes")
 	s.TLS.flags(set)
 	set.BoolVar(&s.Insecure, "insecure", false,
-		"allow a new cluster in which anybody who reaches a port may read and change all data")
+		"run although anybody who reaches a port may read and change all data")
 	set.BoolVar(&s.Local, "local", false, "all nodes run on this host: notice failures sooner")
 	set.StringSliceVar(&s.Acceptors, "acceptors", []string{"acceptor1", "acceptor2", "acceptor3"},
 		"ids of the initial acceptors, which are contacted first; change members later with paxosctl member")

@@ -32,6 +32,8 @@ type Frontend interface {
 	ExportCheck() func(*gin.Context) error
 	// AddHealth adds the front end's fields to the answer of /health.
 	AddHealth(*api.Health)
+	// CheckReady returns why the front end keeps the node from being ready, or nil. It is called in the loop.
+	CheckReady() error
 
 	// WaitForStreams waits until the users' streams have ended, and CutStreams ends them.
 	WaitForStreams(context.Context) error
@@ -64,5 +66,6 @@ func (noFrontend) ExportCheck() func(*gin.Context) error {
 	return func(*gin.Context) error { return nil }
 }
 func (noFrontend) AddHealth(h *api.Health)              { h.Custom = true }
+func (noFrontend) CheckReady() error                    { return nil }
 func (noFrontend) WaitForStreams(context.Context) error { return nil }
 func (noFrontend) CutStreams()                          {}

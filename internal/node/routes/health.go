@@ -227,6 +227,7 @@ func (s *Server) CheckReady(ctx context.Context) error {
 		return nil
 	}
 	mute, behind, starting := "", "", ""
+	var frontendErr error
 	if err := s.Inspect(ctx, func() {
 		if l := s.Learner; l != nil && l.Outside() {
 			return
@@ -236,7 +237,7 @@ func (s *Server) CheckReady(ctx context.Context) error {
 		} else if a != nil {
 			mute = s.voteStatus.Load().refusal
 		}
-		behind, starting = s.Behind(), s.whyNotReady()
+		behind, starting, frontendErr = s.Behind(), s.whyNotReady(), s.port.Frontend.CheckReady()
 	}); err != nil {
 		return s.Stuck(err)
 	}
@@ -254,7 +255,7 @@ func (s *Server) CheckReady(ctx context.Context) error {
 		return httpbase.NewProblem("starting", http.StatusServiceUnavailable, starting,
 			"it already answers some requests; see /health")
 	}
-	return nil
+	return frontendErr
 }
 
 // whyNotReady returns what a node still needs to become ready for the first time, or "". It must be called in the loop.

@@ -70,8 +70,8 @@ func (s *Server) checkInit(ctx context.Context, timeout time.Duration, force boo
 	return s.checkAccess(ctx)
 }
 
-// checkAccess refuses to create a cluster that would be open to anybody without the operator's consent. It asks all
-// nodes that gossip has found.
+// checkAccess refuses to create a cluster that would be closed at some nodes, and open at others. It asks all nodes
+// that gossip has found.
 func (s *Server) checkAccess(ctx context.Context) error {
 	roles := paxos.Roles()
 	healths := make([][]*api.Health, len(roles))

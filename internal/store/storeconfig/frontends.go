@@ -44,7 +44,7 @@ func (s *Settings) checkFrontEnds() error {
 	for _, address := range []*string{&s.EtcdListen, &s.ConsulListen, &s.DNSListen} {
 		*address = config.NormalizeAddress(*address, *address) // if this misreads the address, listening fails later
 	}
-	s.OtherListeners = []string{s.EtcdListen, s.ConsulListen, s.DNSListen}
+	s.OtherListeners = []string{s.EtcdListen, s.ConsulListen} // DNS answers anybody, and serves no keys
 	for _, a := range [][2]string{{"--etcd-listen", s.EtcdListen}, {"--consul-listen", s.ConsulListen},
 		{"--dns-listen", s.DNSListen}} {
 		if _, _, err := config.HostPort(a[0], a[1]); a[1] != "" && err != nil {
