@@ -20,7 +20,7 @@ data:
   PAXOS_CLUSTER_NAME: paxos
   PAXOS_PEERS: ""
 
-  # A new cluster has no users, so whoever reaches it may read and write every key. components/users turns this off.
+  # Lets the nodes run without users: whoever reaches them may read and write every key. components/users turns it off.
   PAXOS_INSECURE: "true"
   # Public names that callers use, such as that of an Ingress. IP addresses and the names of the Services always pass.
   PAXOS_HOSTS: ""

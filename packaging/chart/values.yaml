@@ -39,7 +39,8 @@ tls:
   hosts: []
 
 users:
-  # true also enables users in an existing cluster, which needs TLS. The user root has no password.
+  # true also closes an existing cluster, which needs TLS: it enables users, and then restarts the machines without
+  # --insecure. The user root has no password.
   # To turn users off again, upgrade with false, and run "paxosctl auth disable".
   enabled: auto
   # The user whose password is in the Secret paxos-program. It may read and write all keys with the prefix. Each

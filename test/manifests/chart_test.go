@@ -20,8 +20,12 @@ import (
 )
 
 // helmTemplate renders the chart with the values of --set, and decodes it strictly.
-func helmTemplate(values string) (*rendering, error) {
-	cmd := exec.Command("helm", "template", "paxos", repository+"/packaging/chart", "-n", namespace, "--set", values)
+func helmTemplate(values string) (*rendering, error) { return helmTemplateOf(chartDirectory, values) }
+
+const chartDirectory = repository + "/packaging/chart"
+
+func helmTemplateOf(chart, values string) (*rendering, error) {
+	cmd := exec.Command("helm", "template", "paxos", chart, "-n", namespace, "--set", values)
 	var stderr bytes.Buffer
 	cmd.Stderr = &stderr
 	text, err := cmd.Output()

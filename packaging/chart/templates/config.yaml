@@ -1,7 +1,6 @@
 {{- if include "paxos.enabled" . }}
 {{- /* files/config.yaml is a copy of k8s/base/config.yaml: change it there. */}}
-{{- $data := omit (.Files.Get "files/config.yaml" | fromYaml).data "PAXOS_ACCEPTORS" "PAXOS_LEARNERS"
-  "PAXOS_INSECURE" }}
+{{- $data := omit (.Files.Get "files/config.yaml" | fromYaml).data "PAXOS_ACCEPTORS" "PAXOS_LEARNERS" }}
 {{- $access := include "paxos.access" . | fromJson }}
 {{- $machines := list }}
 {{- range $i := until (int .Values.machines) }}
@@ -11,15 +10,16 @@
 {{- $_ := set $data "PAXOS_MACHINES" (join "," $machines) }}
 {{- $_ = set $data "PAXOS_HEARTBEAT" "100ms" }}
 {{- $_ = set $data "PAXOS_ETCD_ADVERTISE" (printf "%s://etcd.%s.svc:%v" $scheme .Release.Namespace .Values.etcd.port) }}
-{{- with $access.insecure }}
-  {{- $_ = set $data "PAXOS_INSECURE" . }}
-{{- end }}
+{{- $_ = set $data "PAXOS_INSECURE" $access.insecure }}
 {{- if $access.tls }}
   {{- $_ = set $data "PAXOS_HOSTS" (join "," .Values.tls.hosts) }}
   {{- /* Each pod overrides the certificate with its own. paxosctl reads here that the cluster has TLS. */}}
   {{- $_ = set $data "PAXOS_TLS_CERT" "/etc/paxos/tls/POD.crt" }}
   {{- $_ = set $data "PAXOS_TLS_CA" "/etc/paxos/ca/ca.crt" }}
   {{- $_ = set $data "PAXOS_TLS_REQUIRE" .Values.tls.require }}
+{{- end }}
+{{- if $access.anyHost }}
+  {{- $_ = set $data "PAXOS_HOSTS" "*" }}
 {{- end }}
 {{- range $name, $value := .Values.settings }}
   {{- $_ = set $data $name $value }}

@@ -53,6 +53,11 @@ spec:
 {{- with concat $program $users }}
   {{- $_ := set $jobs "post-upgrade" . }}
 {{- end }}
+{{- /* A machine without --insecure is not ready until users are enabled. This upgrade may yet make paxos-program. */}}
+{{- $hasSecret := lookup "v1" "Secret" .Release.Namespace "paxos-program" }}
+{{- if $access.closes }}
+  {{- $_ := set $jobs "pre-upgrade" (concat (empty $hasSecret | ternary (list) $program) $users) }}
+{{- end }}
 {{- if .Values.initialise }}
   {{- $_ := set $jobs "post-install" $init }}
 {{- end }}
@@ -78,7 +83,8 @@ spec:
     metadata:
       labels: { {{- include "paxos.toolLabels" . }}}
     spec:
-      {{- include "paxos.toolPod" (set $pod "commands" $commands) | nindent 6 }}
+      {{- $hookPod := and (eq $hook "pre-upgrade") (empty $hasSecret) | ternary (dict "root" $) $pod }}
+      {{- include "paxos.toolPod" (set $hookPod "commands" $commands) | nindent 6 }}
 {{- end }}
 {{- end }}
 {{- end }}

@@ -27,6 +27,7 @@ metadata:
     helm.sh/resource-policy: keep
     {{- if eq $name "paxos-authority" }}
     paxos/tls-require: {{ $.Values.tls.require }}
+    paxos/insecure: {{ quote $access.insecure }}
     {{- end }}
 data: {{ toJson $data }}
 {{- end }}
