@@ -132,6 +132,7 @@ main() {
   render
   namespace_ready
   tls_plan
+  open_plan
   if is_compact; then
     machines_plan
   else
@@ -145,7 +146,7 @@ main() {
   say deploy.apply "$OVERLAY" "$CONTEXT"
   for STEP in "${STEPS[@]}"; do
     ((${#STEPS[@]} == 1)) || say "tls.step.$STEP"
-    [[ $STEP == off && ${#STEPS[@]} == 1 ]] || render
+    [[ $STEP == off && ${#STEPS[@]} == 1 && -z $STAYS_OPEN ]] || render
     TLS=$STEP
     if is_compact; then
       machines_apply
@@ -160,6 +161,7 @@ main() {
   if [[ -n $STARTED ]]; then await_alive $((SECONDS + PATIENCE)); fi
   if ((CHANGED == 0)); then say deploy.same "${#AWAITED[@]}"; else say deploy.done "$CHANGED" "${#AWAITED[@]}"; fi
   ((${#MUTE[@]} == 0)) || complain deploy.mute "${MUTE[*]}" "$CONTEXT"
+  [[ -z $STAYS_OPEN ]] || say tls.open
   current_warn
   say deploy.next "$TARGET_OPTION" "$TARGET_OPTION"
   members_next

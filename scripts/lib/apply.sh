@@ -33,7 +33,7 @@ render() {
     complain apply.norender "$OVERLAY"
     return 1
   fi
-  tls_render && members_render || return 1
+  tls_render && open_render && members_render || return 1
   rm -f -- "$WORK"/deployment-*.yaml "$WORK/rest.yaml" "$WORK/namespace.yaml"
   # What kustomize writes has one form: kinds begin a line, names are two
   # blanks in, and a line of three hyphens is never inside of a text.

@@ -6,6 +6,7 @@
 STEPS=()  # the values of TLS that all nodes get, one after the other
 WANTED='' # the last of them
 STEP=''   # the one that render writes into the settings; "" leaves the overlay's
+STAYS_OPEN='' # "yes" if render keeps PAXOS_INSECURE on, although the overlay turns it off
 PAXOSCTL=''
 _SECRETS='' # the names of those that are there, with blanks around each
 
@@ -79,17 +80,44 @@ tls_lower() {
   done
 }
 
-# _users_enabled succeeds if the store needs users. Without an answer it goes by the overlay.
-_users_enabled() {
+# _users_ask QUERY sets REPLY to "true" or "false": whether the store needs users. It fails without an answer.
+_users_ask() {
   local name
   for name in "${NAMES[@]}"; do
     ! is_compact || name+=-1-client
-    if [[ $name == client* || $name == *-client ]] && operator_ask GET "$name" '/auth?consistency=stale' 6; then
-      [[ $ANSWER == *'"enabled":true'* ]]
-      return
+    if [[ $name == client* || $name == *-client ]] && operator_ask GET "$name" "/auth$1" 6; then
+      if [[ $ANSWER == *'"enabled":true'* ]]; then REPLY=true; else REPLY=false; fi
+      return 0
     fi
   done
-  [[ $USERS == required ]]
+  return 1
+}
+
+# _users_enabled succeeds if the store needs users. Without an answer it goes by the overlay.
+_users_enabled() {
+  if _users_ask '?consistency=stale'; then [[ $REPLY == true ]]; else [[ $USERS == required ]]; fi
+}
+
+# open_plan sets STAYS_OPEN if the overlay closes a running cluster that lacks TLS or users so far. Without
+# PAXOS_INSECURE its nodes would not start, or serve only operators. A cluster that gives no answer keeps its setting.
+open_plan() {
+  setting_of "$WORK/rest.yaml" PAXOS_INSECURE
+  [[ $REPLY == false && -n $TLS && $TLS != certificates ]] || return 0
+  if tls_required && [[ $WANTED != off ]]; then
+    # Not a stale read: a learner that has just started may not have applied the users yet.
+    if _users_ask ''; then [[ $REPLY == false ]] || return 0; else [[ $INSECURE == true ]] || return 0; fi
+  fi
+  STAYS_OPEN=yes
+  # PAXOS_INSECURE turns on the check of the header Host, which the callers have not had to pass.
+  [[ $INSECURE == true ]] || HOSTS='*'
+}
+
+# open_render writes what open_plan has decided into the rendered settings.
+open_render() {
+  [[ -n $STAYS_OPEN ]] || return 0
+  sed -e 's|^\(  PAXOS_INSECURE:\) .*|\1 "true"|' -e "s|^\(  PAXOS_HOSTS:\) .*|\1 \"$HOSTS\"|" \
+    "$WORK/all.yaml" >"$WORK/step.yaml" || return 1
+  mv -- "$WORK/step.yaml" "$WORK/all.yaml"
 }
 
 # tls_render writes STEP into the rendered settings.

@@ -65,6 +65,7 @@ sentence tls.sudden 'requiring TLS now would lock out all users: first deploy wi
 sentence tls.older 'these manifests do not support TLS, but the nodes require it: first deploy the current manifests with --tls off'
 sentence tls.users 'without TLS nobody can be the operator, and root may have no password: first run paxosctl auth disable'
 sentence tls.nothing '--renew: a cluster without TLS has no certificates'
+sentence tls.open 'The nodes keep PAXOS_INSECURE until TLS and users are on. Run scripts/run.sh, then deploy again.'
 sentence tls.stays.off 'The nodes still run without TLS; --tls nodes turns it on.'
 sentence tls.stays.none 'A move to or from TLS is unfinished; --tls nodes or --tls off finishes it.'
 sentence tls.notlowered 'the cluster still requires more TLS than you asked for; run this again: %s'

@@ -6,15 +6,18 @@
 
 TLS=''          # who must use TLS: off, none, nodes or all; "" if the settings are not there
 USERS=''        # "required" if the overlay wants users
+INSECURE=''     # the cluster's PAXOS_INSECURE
+HOSTS=''        # the cluster's PAXOS_HOSTS
 AS_OPERATOR=()  # curl's options for the certificate, once it is fetched
 _OPERATOR_DIR=''
 
-# tls_find sets TLS and USERS from the cluster's settings. It fails without an answer.
+# tls_find sets TLS, USERS, INSECURE and HOSTS from the cluster's settings. It fails without an answer.
 tls_find() {
   local line name certificate
-  local fields='{.metadata.name}|{.data.PAXOS_TLS_CERT}|{.data.PAXOS_TLS_REQUIRE}|{.metadata.annotations.paxos/users}'
+  local fields='{.metadata.name}|{.data.PAXOS_TLS_CERT}|{.data.PAXOS_TLS_REQUIRE}|{.data.PAXOS_INSECURE}'
+  fields+='|{.data.PAXOS_HOSTS}|{.metadata.annotations.paxos/users}'
   line=$(kube get configmap paxos-config --ignore-not-found --request-timeout=10s -o "jsonpath=$fields") || return 1
-  IFS='|' read -r name certificate TLS USERS <<<"$line"
+  IFS='|' read -r name certificate TLS INSECURE HOSTS USERS <<<"$line"
   if [[ -n $certificate ]]; then TLS=${TLS:-all}; else TLS=${name:+off}; fi
 }
 

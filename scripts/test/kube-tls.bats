@@ -117,6 +117,27 @@ requires() {
   requires '""'
 }
 
+@test "an overlay that closes a running cluster keeps it open, under its host names, until users are enabled" {
+  local config=$WORLD/objects/ConfigMap-paxos-config
+  sed -i 's/^  PAXOS_ACCEPTORS.*/&\n  PAXOS_INSECURE: "true"\n  PAXOS_HOSTS: "kv.example.com"/' "$WORLD/render.yaml"
+  deployed
+  sed -i 's/INSECURE: "true"/INSECURE: "false"/; s/kv.example.com//' "$WORLD/render.yaml"
+  run -0 "$DEPLOY"
+  said 'keep PAXOS_INSECURE'
+  grep -q 'INSECURE: "true"' "$config"
+  grep -q 'HOSTS: "kv.example.com"' "$config"
+  echo '{"enabled":true}' >"$WORLD/client1.auth"
+  run -0 "$DEPLOY"
+  grep -q 'INSECURE: "false"' "$config"
+  rm "$WORLD/client1.auth"
+  run -0 "$DEPLOY"
+  grep -q 'INSECURE: "false"' "$config"
+  echo '{"enabled":false}' >"$WORLD/client1.auth"
+  run -0 "$DEPLOY"
+  grep -q 'INSECURE: "true"' "$config"
+  grep -qF 'HOSTS: "*"' "$config"
+}
+
 @test "data that a plain cluster left is no new cluster" {
   echo persistentvolumeclaim/acceptor1 >"$WORLD/claims"
   run -0 "$DEPLOY"

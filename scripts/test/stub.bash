@@ -180,6 +180,9 @@ kubectl_tls() {
   content "$WORLD/objects/ConfigMap-paxos-config" || return 0
   [[ $REPLY =~ $settings ]]
   printf 'paxos-config|%s|%s|' "${BASH_REMATCH[1]-}" "${BASH_REMATCH[2]-}"
+  settings='INSECURE: "([a-z]+)".*HOSTS: "([^"]*)"'
+  [[ $REPLY =~ $settings ]]
+  printf '%s|%s|' "${BASH_REMATCH[1]-}" "${BASH_REMATCH[2]-}"
   answer users
 }
 

@@ -1,6 +1,6 @@
 # The store needs users. A new cluster enables them itself. In an existing one, scripts/run.sh reads this annotation,
-# adds the user root, and enables users. It needs TLS, because root has no password: an operator's certificate stands
-# for it.
+# adds the user root, and enables users; until then the deploy script keeps PAXOS_INSECURE on. It needs TLS, because
+# root has no password: an operator's certificate stands for it.
 apiVersion: kustomize.config.k8s.io/v1alpha1
 kind: Component
 patches:
