@@ -77,7 +77,7 @@ func (r *docRunner) checkUpgradeFromLastRelease() {
 	defer r.mustRun(scriptLimit, "kubectl", "--context", kubectx, "delete", "namespace", namespace)
 	tree := release.Last().Tree(r.t)
 	r.mustShell(fmt.Sprintf("helm install paxos %q -n paxos --create-namespace --wait "+
-		"--set backup.enabled=true,image.tag=%s",
+		"--set backup.enabled=true,tls.enabled=false,image.tag=%s",
 		filepath.Join(tree, "packaging", "chart"), strings.TrimPrefix(r.releasedImage(tree), "paxos:")))
 	r.mustShell("paxosctl put color green --kube")
 	r.mustShell(helmUpgrade + " --reuse-values --wait --set image.tag=1.0.1")

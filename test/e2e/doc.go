@@ -5,7 +5,7 @@
 //	.ci/run release kind
 //
 // runs TestReadmeOnKind, which the gate includes: the README's commands in a
-// clone of the last commit, and the chart's upgrade from the last release.
+// clone of the last commit, and the upgrades of an open and a closed chart from the last release.
 //
 //	.ci/run release drills installs first-hour
 //
