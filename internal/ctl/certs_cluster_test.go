@@ -116,3 +116,61 @@ func TestCertsClusterWritesNothingForABadList(t *testing.T) {
 		}
 	}
 }
+
+// The steps are those of docs/operate/security.md. Each is repeated, as an operator does who is not sure that it ran.
+func TestCertsClusterDeliversNewKeysUnderANewAuthority(t *testing.T) {
+	t.Chdir(t.TempDir())
+	const pack = "cluster m1=10.0.0.1"
+	for _, line := range []string{pack, "operator backup", "user app"} {
+		checkCertsCommand(t, line, ExitOK, "")
+	}
+	checkCertsCommand(t, pack, ExitOK, "No archive has these certificates, so give their files to their owners "+
+		"yourself: certs/user.app.crt\n")
+	before := readTar(t, "certs/m1.tar")
+	for _, step := range []struct{ line, changed string }{
+		{"renew --authority", "ca.crt"},
+		{"renew --authority", ""},
+		{"renew", "m1.crt m1.key operator.backup.crt operator.backup.key"},
+		{"renew", "m1.crt operator.backup.crt"},
+		{"renew --forget", "ca.crt"},
+		{"renew --forget", ""},
+	} {
+		checkCertsCommand(t, step.line, ExitOK, "")
+		checkCertsCommand(t, pack, ExitOK, "")
+		after := readTar(t, "certs/m1.tar")
+		changed := slices.DeleteFunc(slices.Sorted(maps.Keys(after)),
+			func(name string) bool { return before[name] == after[name] })
+		if before = after; strings.Join(changed, " ") != step.changed {
+			t.Errorf("%s changed %q in the archive, want %q", step.line, changed, step.changed)
+		}
+	}
+}
+
+func TestCertsClusterPacksNoHalfRenewedCertificate(t *testing.T) {
+	for _, name := range []string{"m1", "operator.backup"} {
+		t.Chdir(t.TempDir())
+		const pack = "cluster m1=10.0.0.1"
+		for _, line := range []string{pack, "operator backup", "user other", "renew --authority"} {
+			checkCertsCommand(t, line, ExitOK, "")
+		}
+		// A renewal that is interrupted leaves a new key beside the old certificate.
+		testutil.Must(t, os.Rename("certs/user.other.key", "certs/"+name+".key"), os.Remove("certs/user.other.crt"))
+		checkCertsCommand(t, pack, ExitConflict, "paxosctl certs renew certs/"+name+".crt")
+		checkCertsCommand(t, "renew", ExitOK, "")
+		checkCertsCommand(t, pack, ExitOK, "")
+	}
+}
+
+func TestCertsRenewListsCertificatesWhoseKeysAreElsewhere(t *testing.T) {
+	t.Chdir(t.TempDir())
+	for _, line := range []string{"init", "user ann", "user bob", "user eve", "renew --authority"} {
+		checkCertsCommand(t, line, ExitOK, "")
+	}
+	testutil.Must(t, os.Remove("certs/user.ann.key"), os.Remove("certs/user.eve.key"))
+	checkCertsCommand(t, "renew certs/user.ann.crt", ExitConflict, "paxosctl certs renew --new-key FILE")
+	checkCertsCommand(t, "renew", ExitOK, "their keys are elsewhere: certs/user.ann.crt, certs/user.eve.crt\n")
+	checkCertsCommand(t, "renew --forget", ExitConflict, `by "certs/user.ann.crt", "certs/user.eve.crt"`)
+	checkCertsCommand(t, "renew --new-key certs/user.ann.crt", ExitOK, "")
+	testutil.Must(t, os.Remove("certs/user.eve.crt"))
+	checkCertsCommand(t, "renew --forget", ExitOK, "Next: give certs/ca.crt")
+}

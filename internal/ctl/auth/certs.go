@@ -123,10 +123,26 @@ func (c *certsCmd) withHint(err error) error {
 		return exit.Errorf(exit.Usage, c.commandLine("renew", "--authority")+" replaces it", "%w", err)
 	case errors.Is(err, certs.ErrNeeded):
 		return exit.Errorf(exit.Conflict, "nothing was changed; first "+c.commandLine("renew"), "%w", err)
+	case errors.Is(err, certs.ErrKeyElsewhere):
+		return exit.Errorf(exit.Conflict, c.keyElsewhereHint(), "%w", err)
 	case errors.Is(err, certs.ErrForeign), errors.Is(err, certs.ErrNotPEM):
 		return exit.Errorf(exit.Usage, c.commandLine("show")+" lists the certificates", "%w", err)
 	}
 	return err
+}
+
+func (c *certsCmd) keyElsewhereHint() string {
+	return c.commandLine("renew", "--new-key", "FILE") + " makes a new key here, for you to give to the owner; " +
+		"delete the file of a certificate that shall end"
+}
+
+// listFiles returns paths for a message.
+func listFiles(paths []string) string {
+	cells := make([]string, len(paths))
+	for i, path := range paths {
+		cells[i] = human.Cell(path)
+	}
+	return strings.Join(cells, ", ")
 }
 
 func certsInit(pr *cli.Printer) *cobra.Command {

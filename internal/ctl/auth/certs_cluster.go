@@ -52,10 +52,11 @@ func certsCluster(pr *cli.Printer) *cobra.Command {
 	cmd := &cobra.Command{
 		Use: "cluster NAME=HOST...", Short: "Makes all keys, certificates and settings that a list of machines needs.",
 		Long: `It makes an authority, a gossip key, and certificates for each machine and for the operator admin, and
-keeps those that exist. NAME.tar has a machine's files and settings: unpack it in /etc/paxos there.
-operator.env points paxosctl at the cluster. The operator's certificate lasts a year, and paxosctl renews
-it when needed. After "certs renew", run this command again to update the archives. The machines of
---added are kept in the file added-machines: delete a line there to forget one.`,
+keeps those that exist. NAME.tar has a machine's files and settings, and the certificate of the
+operator backup if there is one: unpack it in /etc/paxos there. operator.env points paxosctl at the
+cluster. The operator's certificate lasts a year, and paxosctl renews it when needed. After "certs renew",
+run this command again to update the archives. The machines of --added are kept in the file
+added-machines: delete a line there to forget one.`,
 		Example: "  paxosctl certs cluster m1=10.0.0.1,m2=10.0.0.2,m3=10.0.0.3",
 	}
 	c.addFlags(cmd, maxDays)
@@ -97,7 +98,8 @@ func (c *clusterCmd) run() (err error) {
 	if _, daysErr := c.validity(); err != nil || daysErr != nil {
 		return cmp.Or(err, daysErr)
 	}
-	if err := cmp.Or(c.checkExisting(names, templates), c.checkInitialMachines()); err != nil {
+	packed := slices.Concat(names, c.sharedCertificates())
+	if err := cmp.Or(c.checkExisting(names, templates), c.checkKeys(packed), c.checkInitialMachines()); err != nil {
 		return err
 	}
 	if isNew {
@@ -114,7 +116,22 @@ func (c *clusterCmd) run() (err error) {
 	if err := c.issue(append(names, certBaseName("operator", operatorName)), append(templates, operator)); err != nil {
 		return err
 	}
-	return c.writeSettings(entries, endpoints)
+	if err := c.writeSettings(entries, endpoints); err != nil {
+		return err
+	}
+	return c.noteNextSteps(len(entries), packed)
+}
+
+// sharedCertificates returns the names of the certificates that every machine's archive has besides its own. The
+// backup's follower may run on any machine, and a machine's own key gives full access already.
+func (c *clusterCmd) sharedCertificates() []string {
+	d, name := c.directory(), certBaseName("operator", backupOperator)
+	for _, path := range []string{d.Certificate(name), d.Key(name)} {
+		if _, err := os.Stat(path); errors.Is(err, fs.ErrNotExist) {
+			return nil
+		}
+	}
+	return []string{name}
 }
 
 func (c *clusterCmd) writeSettings(entries, endpoints []string) error {
@@ -127,10 +144,23 @@ func (c *clusterCmd) writeSettings(entries, endpoints []string) error {
 	for _, entry := range entries {
 		err = cmp.Or(err, c.writeArchive(entry))
 	}
-	if err = cmp.Or(err, c.writeOperatorEnv(endpoints)); err != nil {
+	return cmp.Or(err, c.writeOperatorEnv(endpoints))
+}
+
+// noteNextSteps says what is left to do. packed names the certificates in the archives.
+func (c *clusterCmd) noteNextSteps(machines int, packed []string) error {
+	others, err := c.directory().Files()
+	if err != nil {
 		return err
 	}
-	if len(entries) < minMachines {
+	for _, name := range append(packed, certBaseName("operator", operatorName)) {
+		others = slices.DeleteFunc(others, func(path string) bool { return path == c.directory().Certificate(name) })
+	}
+	if len(others) > 0 {
+		c.Note("\nNo archive has these certificates, so give their files to their owners yourself: %s",
+			listFiles(others))
+	}
+	if machines < minMachines {
 		c.Note("\nFewer than %d machines tolerate no failure", minMachines)
 	}
 	c.Note("\nKeep %s safe: its keys allow everything\nNext: unpack NAME.tar in %s on each machine, and start the "+
@@ -211,6 +241,25 @@ func (c *clusterCmd) checkExisting(names []string, templates []*x509.Certificate
 	return nil
 }
 
+// checkKeys fails if one of the named certificates exists and does not match its key, as after an interrupted renewal.
+// No program could start with such files.
+func (c *clusterCmd) checkKeys(names []string) error {
+	for _, name := range names {
+		path := c.directory().Certificate(name)
+		chain, err := certs.Read(path)
+		if errors.Is(err, fs.ErrNotExist) {
+			continue
+		} else if err != nil {
+			return err
+		}
+		if _, err := certs.WithKey(chain, c.directory().Key(name)); err != nil {
+			return exit.Errorf(exit.Conflict, "nothing was changed; "+c.commandLine("renew", human.Quote(path),
+				"--new-key")+" makes a matching pair", "%s cannot be used: %w", human.Cell(path), err)
+		}
+	}
+	return nil
+}
+
 // verify checks that a certificate is trusted today, for all hosts of the template.
 func (c *clusterCmd) verify(certificate, template *x509.Certificate) error {
 	_, trusted, err := c.directory().Authorities()
@@ -242,6 +291,13 @@ func (c *clusterCmd) writeArchive(entry string) (err error) {
 		settings[flag] = installedDir + "/" + filepath.Base(path)
 		if files[filepath.Base(path)], err = os.ReadFile(path); err != nil {
 			return err
+		}
+	}
+	for _, shared := range c.sharedCertificates() {
+		for _, path := range []string{d.Certificate(shared), d.Key(shared)} {
+			if files[filepath.Base(path)], err = os.ReadFile(path); err != nil {
+				return err
+			}
 		}
 	}
 	files["machine.env"] = formatEnvFile("", settings)

@@ -36,7 +36,7 @@ func certsOperator(pr *cli.Printer) *cobra.Command {
 		kind: "operator", short: "Makes the certificate of an operator.",
 		long: `Whoever has operator.NAME.crt and its key may do everything that nodes and the user root may do.
 paxosctl renews it while it lies beside ca.key. The operator ` + backupOperator + ` is for a backup service on another
-host, so by default it lasts as long as the authority.`,
+host, so by default it lasts as long as the authority, and "certs cluster" packs it for the machines.`,
 		example:  "  paxosctl certs operator alice\n  paxosctl certs operator alice --days 7 --dir /etc/paxos/certs",
 		template: certs.ForOperator,
 	})

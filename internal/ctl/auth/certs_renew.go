@@ -21,11 +21,13 @@ func certsRenew(pr *cli.Printer) *cobra.Command {
 	r := &renewCmd{certsCmd: certsCmd{Printer: pr}}
 	cmd := &cobra.Command{
 		Use: "renew [FILE...]", Short: "Renews certificates, or replaces the authority.",
-		Long: `Names and keys stay the same. Without FILE it renews all in --dir. Nodes reload changed files.
+		Long: `Without FILE it renews all in --dir. Names stay the same, and so do keys, unless the authority was
+replaced. Nodes reload changed files.
 
-To replace the authority without downtime, run renew --authority and distribute ca.crt, which now
-has both authorities. Then run renew and distribute the certificates. Finally, renew --forget
-removes the old authority from ca.crt.`,
+To replace the authority without downtime, take three steps, and distribute the changed files after
+each. renew --authority adds a new authority to ca.crt. renew gives each certificate a new key, signed
+by that authority; one whose key is not in --dir is only listed. renew --forget removes the old
+authority from ca.crt, and nodes close the connections that rested on it. A step may be repeated.`,
 		Example: `  paxosctl certs renew
   paxosctl certs renew certs/acceptor1.crt --new-key
   paxosctl certs renew --authority
@@ -34,7 +36,7 @@ removes the old authority from ca.crt.`,
 	r.addFlags(cmd, 0)
 	cmd.Flags().IntVar(&r.days, "days", 0,
 		"validity in days (default: as before, but for nodes as long as the authority; 3650 for an authority)")
-	cmd.Flags().BoolVar(&r.newKey, "new-key", false, "make new keys too")
+	cmd.Flags().BoolVar(&r.newKey, "new-key", false, "make new keys, also for certificates whose keys are elsewhere")
 	cmd.Flags().BoolVar(&r.authority, "authority", false, "make a new authority, and keep the old one in ca.crt")
 	cmd.Flags().BoolVar(&r.forget, "forget", false, "remove old authorities from ca.crt")
 	cli.Exclusive(cmd, "authority", "forget", "new-key")
@@ -62,11 +64,19 @@ removes the old authority from ca.crt.`,
 }
 
 func (r *renewCmd) replaceAuthority(valid time.Duration) error {
-	if _, err := r.directory().Replace(valid); err != nil {
+	// A further authority would sign for callers and nodes that were given ca.crt before it existed.
+	isRepeated, err := r.directory().AwaitsRenewals()
+	if err == nil && !isRepeated {
+		_, err = r.directory().Replace(valid)
+	}
+	if err != nil {
 		return r.withHint(err)
 	}
 	if err := r.printFiles([]string{r.directory().AuthorityFile()}); err != nil {
 		return err
+	}
+	if isRepeated {
+		r.Note("\nthe new authority exists already, and has signed nothing yet; nothing was changed")
 	}
 	r.Note("\nNext: give %s to every node and client, and then %s", human.Cell(r.directory().AuthorityFile()),
 		r.commandLine("renew"))
@@ -102,28 +112,36 @@ func (r *renewCmd) renew(files []string, valid time.Duration) error {
 			return err
 		}
 	}
-	var renewed []string
+	var renewed, keyless []string
 	for _, file := range files {
-		_, err := r.directory().Renew(file, valid, r.newKey)
-		if all && errors.Is(err, certs.ErrForeign) {
+		switch _, err := r.directory().Renew(file, valid, r.newKey); {
+		case err == nil:
+			renewed = append(renewed, file)
+		case all && errors.Is(err, certs.ErrForeign):
 			r.Note("%v: it stays as it is", err)
-			continue
-		}
-		if err != nil {
+		case all && errors.Is(err, certs.ErrKeyElsewhere):
+			keyless = append(keyless, file)
+		default:
 			return r.withHint(err)
 		}
-		renewed = append(renewed, file)
 	}
-	if len(renewed) == 0 {
+	const notSigned = "the new authority has not signed these certificates, because their keys are elsewhere: %s"
+	switch {
+	case len(renewed) == 0 && len(keyless) > 0:
+		return exit.Errorf(exit.Conflict, r.keyElsewhereHint(), notSigned, listFiles(keyless))
+	case len(renewed) == 0:
 		return exit.Errorf(exit.NotFound, "to create certificates, run "+r.commandLine("node"),
 			"there is no certificate in %s to renew", human.Cell(r.dir))
 	}
 	if err := r.printFiles(renewed); err != nil {
 		return err
 	}
+	if len(keyless) > 0 {
+		r.Warn("\n"+notSigned+"\n%s", listFiles(keyless), r.keyElsewhereHint())
+	}
 	next := "give the files to their owners"
 	if len(trusted) > 1 {
-		next += ", and then " + r.commandLine("renew", "--forget")
+		next = "give each certificate and its key to their owner, and then " + r.commandLine("renew", "--forget")
 	}
 	r.Note("\nNext: %s", next)
 	return nil

@@ -2,7 +2,6 @@ package certs
 
 import (
 	"bytes"
-	"cmp"
 	"crypto"
 	"crypto/x509"
 	"errors"
@@ -20,7 +19,7 @@ import (
 // the key of the authority that signs.
 //
 // Each file is replaced atomically. A crash between two files leaves a key without a certificate, or a key that does
-// not match its certificate. The next Issue or Renew of that certificate then uses the existing key.
+// not match its certificate. The next Issue or Renew of that certificate makes the two match again.
 type Directory string
 
 const (
@@ -35,6 +34,8 @@ var (
 	ErrForeign = errors.New("was not signed by any authority")
 	ErrNoLeaf  = errors.New("is an authority")
 	ErrNeeded  = errors.New("is needed")
+	// ErrKeyElsewhere means that a certificate needs a new key, and the directory lacks its present one.
+	ErrKeyElsewhere = errors.New("is from a replaced authority, and its key is elsewhere")
 )
 
 // Certificate returns the path of the certificate with this name.
@@ -180,6 +181,9 @@ func renewedValidity(old, authority *x509.Certificate) time.Duration {
 // Renew replaces the certificate in a file with a new certificate for the same names. If valid is 0, renewedValidity
 // decides. If newKey is set, Renew generates a new key. Otherwise it uses the key in the adjacent key file or, if the
 // key is kept elsewhere, the old certificate's public key. The rest of the file is preserved.
+//
+// An authority is replaced because keys may be stolen, so the new authority signs no key of the old one: Renew then
+// always generates a new key. If the key is kept elsewhere, it returns ErrKeyElsewhere unless newKey is set.
 func (d Directory) Renew(path string, valid time.Duration, newKey bool) (*x509.Certificate, error) {
 	authority, trusted, err := d.Authorities()
 	if err != nil {
@@ -203,7 +207,11 @@ func (d Directory) Renew(path string, valid time.Duration, newKey bool) (*x509.C
 	if err != nil {
 		return nil, err
 	}
-	public, err := f.keyForRenewal(old, newKey)
+	isReplaced := !issuer.Equal(authority.Certificate)
+	if isReplaced && !newKey && f.isKeyElsewhere() {
+		return nil, fmt.Errorf("%q %w", path, ErrKeyElsewhere)
+	}
+	public, err := f.keyForRenewal(old, newKey || isReplaced)
 	if err != nil {
 		return nil, err
 	}
@@ -241,6 +249,12 @@ func (f *pemFile) updateKeyFile(old, created *x509.Certificate) error {
 		return nil
 	}
 	return keyFile.save()
+}
+
+// isKeyElsewhere reports whether f has no key, and no adjacent key file either.
+func (f *pemFile) isKeyElsewhere() bool {
+	_, err := os.Stat(keyPathOf(f.path))
+	return errors.Is(err, fs.ErrNotExist) && !slices.ContainsFunc(blocksOf(f.text), isKey)
 }
 
 // keyForRenewal returns the public key for the certificate that replaces old in f. A new key is stored where the old
@@ -282,56 +296,4 @@ func SignedBy(cert *x509.Certificate, authorities []*x509.Certificate) *x509.Cer
 		return nil
 	}
 	return authorities[i]
-}
-
-// Replace creates a new authority, which signs from now on. The old authorities stay trusted.
-func (d Directory) Replace(valid time.Duration) (*Authority, error) {
-	old, _, err := d.Authorities()
-	if err != nil {
-		return nil, err
-	}
-	key, err := NewKey()
-	if err != nil {
-		return nil, err
-	}
-	created, err := NewAuthority(cmp.Or(Cluster(old.Certificate), DefaultCluster), key, valid)
-	if err != nil {
-		return nil, err
-	}
-	// Write the certificate before the key, so that the old authority still signs after a crash in between.
-	if err := addCertificate(d.AuthorityFile(), created.Certificate); err != nil {
-		return nil, err
-	}
-	return created, writeKey(d.Key(authorityName), key)
-}
-
-// Forget removes the authorities that no longer sign from ca.crt, and returns them. It fails with ErrNeeded if one of
-// them has signed an unexpired certificate in the directory.
-func (d Directory) Forget() (removed []*x509.Certificate, err error) {
-	signer, trusted, err := d.Authorities()
-	if err != nil {
-		return nil, err
-	}
-	removed = slices.DeleteFunc(slices.Clone(trusted), signer.Certificate.Equal)
-	files, err := d.Files()
-	if err != nil || len(removed) == 0 {
-		return nil, err
-	}
-	for _, path := range files {
-		list, err := Read(path)
-		if err != nil {
-			return nil, err
-		}
-		if issuer := SignedBy(list[0], removed); issuer != nil && time.Now().Before(list[0].NotAfter) {
-			return nil, fmt.Errorf("%q %w by %q", issuer.Subject.CommonName, ErrNeeded, path)
-		}
-	}
-	f, err := openPEM(d.AuthorityFile(), 0o644)
-	if err != nil {
-		return nil, err
-	}
-	for _, cert := range removed {
-		f.setCertificate(cert, nil)
-	}
-	return removed, f.save()
 }
