@@ -61,14 +61,14 @@ type countedConn struct {
 
 	mu         sync.Mutex
 	closed     bool
-	afterClose func() // may be nil
+	afterClose []func()
 }
 
-// AfterClose makes the first Close call f. If c is already closed, it calls f itself. It may be called only once.
+// AfterClose makes the first Close call f. If c is already closed, it calls f itself.
 func (c *countedConn) AfterClose(f func()) {
 	c.mu.Lock()
 	closed := c.closed
-	c.afterClose = f
+	c.afterClose = append(c.afterClose, f)
 	c.mu.Unlock()
 	if closed {
 		f()
@@ -81,8 +81,10 @@ func (c *countedConn) Held() *budget.Connection { return &c.budgetEntry }
 func (c *countedConn) Close() error {
 	defer c.budgetEntry.Release()
 	c.mu.Lock()
-	if !c.closed && c.afterClose != nil {
-		defer c.afterClose()
+	if !c.closed {
+		for _, f := range c.afterClose {
+			defer f()
+		}
 	}
 	c.closed = true
 	c.mu.Unlock()

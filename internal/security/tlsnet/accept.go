@@ -42,7 +42,8 @@ func (i *Identity) Accept(c net.Conn, first []byte, terms Terms) (*Conn, certs.N
 		return nil, certs.Names{}, nil
 	}
 	sock := newSocket(c, bytes.Clone(first))
-	config := i.current().server
+	creds := i.current()
+	config := creds.server
 	if terms.NeedsCertificate && config.ClientCAs == nil { // crypto/tls would trust the authorities of the system
 		return nil, certs.Names{}, Refusal(c, errNoAuthority)
 	}
@@ -76,6 +77,10 @@ func (i *Identity) Accept(c net.Conn, first []byte, terms Terms) (*Conn, certs.N
 		terms.Policy.closeIfStricter(c, RequireAll)
 	case len(names.Nodes) == 0:
 		i.callers.add(c, cmp.Or(names.Operator, names.User), state.VerifiedChains)
+	}
+	if len(state.VerifiedChains) > 0 {
+		i.trusted.add(c, state.PeerCertificates, creds)
+		afterClose(c, func() { i.trusted.remove(c) })
 	}
 	return secure, names, nil
 }

@@ -29,19 +29,19 @@ func (c *credentials) serverConfig(cluster string) *tls.Config {
 			if s.Version < tls.VersionTLS13 && (names.Operator != "" || len(names.Nodes) > 0) {
 				return errOldVersion
 			}
-			return c.checkRevoked(s)
+			return c.checkRevoked(s.PeerCertificates)
 		},
 		DynamicRecordSizingDisabled: true, // fewer records mean fewer writes
 	}
 }
 
 // checkRevoked returns an error if any certificate in the caller's chain is revoked.
-func (c *credentials) checkRevoked(s tls.ConnectionState) error {
-	i := slices.IndexFunc(s.PeerCertificates, c.revoked.Has)
+func (c *credentials) checkRevoked(chain []*x509.Certificate) error {
+	i := slices.IndexFunc(chain, c.revoked.Has)
 	if i < 0 {
 		return nil
 	}
-	found := s.PeerCertificates[i]
+	found := chain[i]
 	return fmt.Errorf("certificate %.100q, serial %X, is %w", found.Subject.String(), found.SerialNumber, errRevoked)
 }
 

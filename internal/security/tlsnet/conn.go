@@ -48,6 +48,7 @@ type socket struct {
 	prefix  []byte // bytes that were read before the handshake
 	direct  *nonBlockingWriter
 	closing atomic.Bool
+	onClose func() // may be nil; set before the connection is shared
 
 	mu          sync.Mutex
 	isBuffering bool   // set during WriteNow: Write only appends to buffered
@@ -91,6 +92,14 @@ func (s *socket) Write(b []byte) (int, error) {
 		return len(b), nil
 	}
 	return s.Conn.Write(b)
+}
+
+// Close implements io.Closer.
+func (s *socket) Close() error {
+	if s.onClose != nil {
+		s.onClose()
+	}
+	return s.Conn.Close()
 }
 
 // startBuffering makes Write append its bytes to s.buffered. It returns false if another goroutine is writing, or if

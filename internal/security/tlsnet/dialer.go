@@ -36,13 +36,16 @@ func (d Dialer) Dial(ctx context.Context, address string, peer certs.Node) (net.
 	if err != nil || d.Identity == nil {
 		return c, err
 	}
-	config := d.Identity.current().clientConfig(d.Identity.owner.Cluster, peer)
+	creds := d.Identity.current()
+	config := creds.clientConfig(d.Identity.owner.Cluster, peer)
 	config.ServerName = serverName
 	sock := newSocket(c, nil)
 	secure := &Conn{Conn: tls.Client(sock, config), socket: sock}
 	limited, cancel := context.WithTimeout(ctx, dialTimeout)
 	defer cancel()
 	if err = secure.HandshakeContext(limited); err == nil {
+		sock.onClose = func() { d.Identity.trusted.remove(sock) }
+		d.Identity.trusted.add(sock, secure.ConnectionState().PeerCertificates, creds)
 		return secure, nil
 	}
 	_ = c.Close()

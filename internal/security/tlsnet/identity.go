@@ -2,34 +2,39 @@ package tlsnet
 
 import (
 	"fmt"
+	"net"
 	"os"
 	"sync"
 	"time"
 )
 
-// reloadEvery is the minimum time between two checks of the files for changes.
+// reloadEvery is the time between two checks of the files while no handshake asks for one, and the minimum time between
+// two attempts to read the same unusable files.
 const reloadEvery = time.Second
 
 // Identity holds a node's certificate, key and authorities, and reloads them when their files change. If the new files
-// are unusable, for example half written, it keeps the old content. It is safe for concurrent use.
+// are unusable, for example half written or a certificate without its key, it keeps the old content. It closes the
+// connections that new files no longer trust. It is safe for concurrent use.
 type Identity struct {
 	files Files
 	owner Owner
 	warn  func(error) // called once for each reason why changed files are not used
 
 	callers callerTable
+	trusted trustTable
 
 	mu          sync.Mutex
-	checkedAt   time.Time
-	states      []os.FileInfo // the files' states when they were read; nil forces a reload
+	readAt      time.Time
+	states      []os.FileInfo // the files' states at readAt; nil if a file was missing
 	loaded      *credentials
-	lastWarning string
+	lastWarning string // "" if the files were usable at readAt
 }
 
 // Open reads the files of a node.
 func Open(f Files, o Owner, warn func(error)) (*Identity, error) {
-	i := &Identity{files: f, owner: o, warn: warn, checkedAt: time.Now(), states: f.states()}
+	i := &Identity{files: f, owner: o, warn: warn, states: f.states()}
 	i.callers.uses = map[Caller]*callerUse{}
+	i.trusted.current, i.trusted.peers = i.current, map[net.Conn]peerProof{}
 	var err error
 	i.loaded, err = f.read(o)
 	return i, err
@@ -38,35 +43,33 @@ func Open(f Files, o Owner, warn func(error)) (*Identity, error) {
 // Expiry returns the time at which the certificate or an authority in its chain expires.
 func (i *Identity) Expiry() time.Time { return i.current().expiry }
 
+// current returns the credentials in the files as they are now, so a caller may use a new authority as soon as the node
+// has been given it.
 func (i *Identity) current() *credentials {
 	i.mu.Lock()
 	defer i.mu.Unlock()
-	if now := time.Now(); now.Sub(i.checkedAt) >= reloadEvery {
-		i.checkedAt = now
+	states := i.files.states()
+	// Unusable files may be mended without a change of their state, for example by chmod.
+	if !sameFiles(states, i.states) || i.lastWarning != "" && time.Since(i.readAt) >= reloadEvery {
+		i.states, i.readAt = states, time.Now()
 		i.reload()
 	}
 	return i.loaded
 }
 
-// reload reloads the files if any of them has changed.
 func (i *Identity) reload() {
-	states := i.files.states()
-	if states != nil && sameFiles(states, i.states) {
-		return
-	}
 	creds, err := i.files.read(i.owner)
 	if err == nil && !i.owner.isNode() && time.Now().After(creds.expiry) {
 		err = fmt.Errorf("--etcd-tls-cert: %s has expired", i.files.Certificate)
 	}
 	if err != nil {
-		i.states = nil
 		if text := err.Error(); text != i.lastWarning {
 			i.lastWarning = text
 			i.warn(err)
 		}
 		return
 	}
-	i.loaded, i.states, i.lastWarning = creds, states, ""
+	i.loaded, i.lastWarning = creds, ""
 }
 
 // states returns the FileInfo of each file, or nil if a file is missing.

@@ -289,6 +289,10 @@ func TestFilesAreReadAgainWhenTheyChange(t *testing.T) {
 		checkLoaded("whole again", second)
 		testutil.Must(t, os.WriteFile(filepath.Join(dir, "cert.pem"), good, 0o600))
 		checkLoaded("with another key", second, "is not the key of")
+		a.Write(t, dir, first)
+		if !i.Expiry().Equal(first.Leaf.NotAfter) {
+			t.Error("the certificate is not used as soon as its key has arrived")
+		}
 	})
 }
 

@@ -125,6 +125,16 @@ func (a *Authority) Write(t testing.TB, dir string, c tls.Certificate) {
 	}
 }
 
+// Trust replaces a file of authorities atomically.
+func Trust(t testing.TB, file string, authorities ...*Authority) {
+	t.Helper()
+	var text []byte
+	for _, a := range authorities {
+		text = append(text, pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: a.certificate.Raw})...)
+	}
+	testutil.Must(t, os.WriteFile(file+".new", text, 0o600), os.Rename(file+".new", file))
+}
+
 // Flags returns the flags that make a node use the files that Write put into dir.
 func Flags(dir string) []string {
 	return []string{"--tls-cert", filepath.Join(dir, "cert.pem"), "--tls-key", filepath.Join(dir, "key.pem"),
