@@ -10,7 +10,6 @@ import (
 	"time"
 
 	"paxos/client/api"
-	"paxos/internal/base/silence"
 	"paxos/paxos"
 )
 
@@ -26,7 +25,7 @@ func (c *Client) ReadLog(ctx context.Context, address string, from paxos.Slot) (
 	begun := time.Now()
 	response, err := n.send(ctx, n.addresses[0], req, 0)
 	if err != nil {
-		return LogPage{}, &callError{ErrUnavailable, silence.Describe(n.addresses[0], time.Since(begun), err)}
+		return LogPage{}, noAnswerError(n.addresses[0], time.Since(begun), err)
 	}
 	defer func() { _ = response.Body.Close() }()
 	body, err := io.ReadAll(io.LimitReader(response.Body, maxAnswerBytes))

@@ -86,8 +86,11 @@ func (e Election) ObserveWithStatus(ctx context.Context, status func(error)) ite
 		var last *Place
 		for {
 			q, err := e.Queue(ctx)
-			for err != nil && ctx.Err() == nil && errors.Is(err, ErrUnavailable) && !e.c.tlsMismatch(err) {
+			for err != nil && ctx.Err() == nil && e.c.isTransient(err) {
 				status(err)
+				if isCertificateRefused(err) { // Queue has returned at once
+					sleepJitter(ctx, longestPause)
+				}
 				q, err = e.Queue(ctx)
 			}
 			if err != nil {

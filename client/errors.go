@@ -27,7 +27,8 @@ var (
 	ErrCompacted = errors.New("compacted")
 	// ErrNotFound means that the key, lease, leader, user or role does not exist.
 	ErrNotFound = errors.New("not found")
-	// ErrDenied means that the caller lacks permission or must log in. Nothing was changed.
+	// ErrDenied means that the caller lacks permission or must log in, or that all addresses refuse
+	// its certificate. Nothing was changed.
 	ErrDenied = errors.New("not allowed")
 	// ErrBadRequest means that the request is invalid, so retrying does not help.
 	ErrBadRequest = errors.New("bad request")

@@ -55,8 +55,9 @@ func leasePath(lease LeaseID) string { return "/lease/" + lease.String() }
 // KeepAliveUntil renews a lease three to six times per TTL until ctx ends. It then returns nil, and
 // the lease runs out its remaining TTL.
 //
-// It returns [ErrNotFound] if the lease has ended. [ErrUnknown] or [ErrUnavailable] means that a
-// renewal failed despite retries, so the lease may end at any moment.
+// It returns [ErrNotFound] if the lease has ended. Any other error means that a renewal failed, so
+// the lease may end at any moment. While the cluster is unavailable or refuses the client's
+// certificate, a renewal is retried for as long as the lease lasts.
 func (c *Client) KeepAliveUntil(ctx context.Context, lease LeaseID) error {
 	start := time.Now()
 	l, err := c.renewBefore(ctx, lease, newTimeBudget(ctx).deadline) // the TTL is not known yet
@@ -113,7 +114,8 @@ func (c *Client) renewLoop(ctx context.Context, first Leased, since time.Time,
 
 // renewBefore renews a lease before end, even at a cluster that is slow. KeepAlive alone cannot: it gives up each
 // attempt after a few seconds, in case the service hangs, and each new attempt waits from the start. So the first
-// request here may take all the time. If it fails or is late, KeepAlive runs beside it, and the first success counts.
+// request here may take all the time. If it fails or is late, a second one runs beside it as KeepAlive does, and the
+// first success counts.
 func (c *Client) renewBefore(ctx context.Context, lease LeaseID, end time.Time) (Leased, error) {
 	ctx, cancel := context.WithDeadline(ctx, end)
 	defer cancel()
@@ -121,13 +123,16 @@ func (c *Client) renewBefore(ctx context.Context, lease LeaseID, end time.Time) 
 		leased Leased
 		err    error
 	}
+	renew := func(isRepeated bool, into chan<- result) {
+		var r result
+		req := renewalRequest(lease)
+		req.isRenewal, req.idempotent = true, isRepeated
+		r.err = c.write(ctx, req, &r.leased)
+		into <- r
+	}
 	service := c.lastAddress.Load()
 	first, second := make(chan result, 1), make(chan result, 1)
-	go func() {
-		var r result
-		r.err = c.write(ctx, renewalRequest(lease), &r.leased)
-		first <- r
-	}()
+	go renew(false, first)
 	select {
 	case r := <-first:
 		if !errors.Is(r.err, ErrUnknown) {
@@ -137,10 +142,7 @@ func (c *Client) renewBefore(ctx context.Context, lease LeaseID, end time.Time) 
 	}
 	// The service may hang. Renewals that are late together move on by one service.
 	c.lastAddress.CompareAndSwap(service, service+1)
-	go func() {
-		leased, err := c.KeepAlive(ctx, lease)
-		second <- result{leased, err}
-	}()
+	go renew(true, second)
 	for {
 		select {
 		case r := <-first:

@@ -233,7 +233,7 @@ func (c *Client) leaseFor(ctx context.Context, options lockOptions) (Leased, err
 	return c.Grant(ctx, options.ttl)
 }
 
-// wait joins the queue once, then polls until the place is first. It retries while the cluster is unavailable or an
+// wait joins the queue once, then polls until the place is first. It retries while an error is transient or an
 // outcome is unknown. It gives up at any other error, if the store is full, or when ctx or the lease ends.
 func (e *queueEntry) wait(ctx context.Context, path, value string) error {
 	ctx, cancel := context.WithCancelCause(ctx)
@@ -256,8 +256,8 @@ func (e *queueEntry) wait(ctx context.Context, path, value string) error {
 			return context.Cause(e.ctx)
 		case ctx.Err() != nil && e.place.Token != 0:
 			return &callError{ErrConflict, &waitError{e.place, ctx.Err()}}
-		case err != nil && (ctx.Err() != nil || storeIsFull(err) || e.c.tlsMismatch(err) ||
-			!errors.Is(err, ErrUnavailable) && !errors.Is(err, ErrUnknown)):
+		case err != nil && (ctx.Err() != nil || storeIsFull(err) ||
+			!e.c.isTransient(err) && !errors.Is(err, ErrUnknown)):
 			return err
 		}
 		// Do not spin if the service answers without waiting.

@@ -107,10 +107,11 @@ func (c *Client) LeaderAmong(ctx context.Context, addresses []string) (Leader, e
 	}
 	var best Leader
 	var reasons []string
+	var failure error
 	for range addresses {
 		switch r := <-replies; {
 		case r.err != nil:
-			reasons = append(reasons, cause(r.err))
+			reasons, failure = append(reasons, cause(r.err)), silence.Pick(failure, r.err)
 		case r.leader.Leading && (!best.Leading || best.Ballot.Less(r.leader.Ballot)):
 			best = r.leader
 		default:
@@ -123,6 +124,9 @@ func (c *Client) LeaderAmong(ctx context.Context, addresses []string) (Leader, e
 	}
 	if best.Leading {
 		return best, nil
+	}
+	if best.Node == "" && isCertificateRefused(failure) {
+		return best, failure
 	}
 	if len(reasons) == 0 {
 		reasons = []string{"no proposer is known"}
@@ -226,7 +230,9 @@ func (c *Client) Follow(ctx context.Context, address string, which Events) iter.
 	return func(yield func(Event, error) bool) {
 		ctx, cancel := context.WithCancel(ctx)
 		defer cancel()
-		if err := c.follow(ctx, address, which, yield); err != nil {
+		if err := c.follow(ctx, address, which, yield); silence.CertRejected(err) {
+			yield(Event{}, &callError{ErrDenied, err})
+		} else if err != nil {
 			yield(Event{}, &callError{ErrUnavailable, err})
 		}
 	}

@@ -29,6 +29,7 @@ type request struct {
 	acceptsTimeout bool // the endpoint accepts ?timeout=
 	okStatus       int  // an error status whose body is a normal answer, or 0
 	isStoreCall    bool // it goes to the key-value store
+	isRenewal      bool // it keeps a lease alive, so it outlasts a refused certificate
 	header         http.Header
 	attemptTimeout time.Duration // time limit per address if the request is idempotent, or 0
 	// command is the request's form for a stream (a long-lived connection for writes), or nil. If it is set, ensureHTTP
@@ -121,13 +122,11 @@ func (c *Client) tryAll(b timeBudget, req *request, answer any) error {
 			}
 			return nil
 		}
-		lastErr = err
+		lastErr = silence.Pick(err, lastErr)
 		if errors.Is(err, ErrUnknown) {
 			unknownErr = err
 		}
-		if noAnswer := (*Silence)(nil); errors.As(err, &noAnswer) {
-			unanswered = append(unanswered, noAnswer)
-		}
+		unanswered = append(unanswered, silencesIn(err)...)
 		if !next || b.expired() {
 			break
 		}
@@ -136,8 +135,8 @@ func (c *Client) tryAll(b timeBudget, req *request, answer any) error {
 	if unknownErr != nil && (errors.Is(lastErr, ErrUnavailable) || errors.Is(lastErr, ErrDenied)) {
 		return unknownErr
 	}
-	if len(unanswered) > 1 && errors.Is(lastErr, ErrUnavailable) && errors.Is(lastErr, unanswered[len(unanswered)-1]) {
-		return &callError{ErrUnavailable, unanswered}
+	if unknownErr == nil && silencesIn(lastErr) != nil {
+		return unanswered.classify(len(c.addresses))
 	}
 	return lastErr
 }
@@ -178,14 +177,13 @@ func (c *Client) tryHTTP(ctx context.Context, base string, req *request, timeout
 	start := time.Now()
 	response, err := c.send(traced, base, req, timeout)
 	if err != nil {
-		err = silence.Describe(base, time.Since(start), err)
 		// HTTP/2, which WithHTTPClient may enable, calls WroteHeaders only after the write, and may
 		// return at the deadline before that. So a timeout after connecting is unknown too.
 		if req.write && !silence.CertRejected(err) && (written.Load() || connected.Load() && ctx.Err() != nil) {
-			return req.idempotent, &callError{ErrUnknown, err}
+			return req.idempotent, &callError{ErrUnknown, silence.Describe(base, time.Since(start), err)}
 		}
 		// The request is a read, or no service received it: nothing changed.
-		return true, &callError{ErrUnavailable, err}
+		return true, noAnswerError(base, time.Since(start), err)
 	}
 	defer func() { _ = response.Body.Close() }()
 	text, err := io.ReadAll(io.LimitReader(response.Body, maxAnswerBytes))

@@ -8,7 +8,6 @@ import (
 	"net/http"
 	"time"
 
-	"paxos/internal/base/silence"
 	"paxos/paxos"
 )
 
@@ -44,7 +43,7 @@ func (c *Client) putState(ctx context.Context, address, path string, write func(
 	start := time.Now()
 	response, err := n.http.Do(httpReq)
 	if err != nil {
-		return i, &callError{ErrUnavailable, silence.Describe(base, time.Since(start), err)}
+		return i, noAnswerError(base, time.Since(start), err)
 	}
 	defer func() { _ = response.Body.Close() }()
 	text, err := io.ReadAll(io.LimitReader(response.Body, maxAnswerBytes))

@@ -59,7 +59,8 @@ func (req *request) retryable(err error) bool {
 	if p, ok := errors.AsType[*Problem](err); ok && (p.Kind() == "disk-full" || p.Kind() == "too-many-keys") {
 		return false // lasts until data is deleted or idempotency keys expire
 	}
-	return errors.Is(err, ErrUnavailable) || errors.Is(err, ErrUnknown) && req.idempotent
+	return errors.Is(err, ErrUnavailable) || errors.Is(err, ErrUnknown) && req.idempotent ||
+		req.isRenewal && isCertificateRefused(err)
 }
 
 // finalError returns the error of a call whose last attempt failed with last. The argument unknown is the ErrUnknown of

@@ -1,9 +1,51 @@
 package client
 
-import "strings"
+import (
+	"errors"
+	"slices"
+	"strings"
+	"time"
 
-// noAnswerErrors is the error of a call that several addresses did not answer.
+	"paxos/internal/base/silence"
+)
+
+// noAnswerError returns the error of a request that failed with err at the URL base, and has changed nothing.
+func noAnswerError(base string, waited time.Duration, err error) error {
+	return noAnswerErrors{silence.Describe(base, waited, err)}.classify(1)
+}
+
+// isCertificateRefused reports whether err says that all addresses of a call have refused the client's certificate.
+func isCertificateRefused(err error) bool {
+	return errors.Is(err, ErrDenied) && silence.CertRejected(err)
+}
+
+// isTransient reports whether a renewal, a watch or the wait for a lock goes on after err. They outlast a refused
+// certificate, because its files may be renewed at any moment, unless the Client has never been accepted.
+func (c *Client) isTransient(err error) bool {
+	return (errors.Is(err, ErrUnavailable) || isCertificateRefused(err)) && !c.tlsMismatch(err)
+}
+
+// noAnswerErrors is the error of a call that some addresses did not answer.
 type noAnswerErrors []*Silence
+
+// classify returns the error of a call that could use this many addresses. It is ErrDenied only if all of them have
+// refused the client's certificate.
+func (s noAnswerErrors) classify(addresses int) error {
+	if len(s) < addresses || slices.ContainsFunc(s, func(one *Silence) bool { return !silence.CertRejected(one) }) {
+		return &callError{ErrUnavailable, s}
+	}
+	return &callError{ErrDenied, s}
+}
+
+// silencesIn returns the addresses that err names as not answering.
+func silencesIn(err error) noAnswerErrors {
+	if all, ok := errors.AsType[noAnswerErrors](err); ok {
+		return all
+	} else if one, ok := errors.AsType[*Silence](err); ok {
+		return noAnswerErrors{one}
+	}
+	return nil
+}
 
 func (s noAnswerErrors) Error() string {
 	texts := make([]string, len(s))

@@ -15,7 +15,6 @@ import (
 	"time"
 
 	"paxos/client/api"
-	"paxos/internal/base/silence"
 	"paxos/internal/base/sleep"
 	"paxos/paxos"
 )
@@ -120,7 +119,7 @@ func (c *Client) openSnapshot(ctx context.Context, req request, isAlive func() b
 	response, err := c.send(ctx, s.base, &req, 0)
 	if stop(); err != nil {
 		cancel()
-		return nil, &callError{ErrUnavailable, silence.Describe(s.base, time.Since(start), err)}
+		return nil, noAnswerError(s.base, time.Since(start), err)
 	}
 	if s.response = response; response.StatusCode != http.StatusOK {
 		defer s.Close()

@@ -39,7 +39,7 @@ type TLSFiles struct {
 
 // WithTLSFiles is like [WithTLS], but loads the configuration from files. [New] returns an error if
 // they are unusable. A server that does not trust the certificate's authority refuses the
-// connection.
+// connection. A call then tries the other addresses, and returns [ErrDenied] if all refuse.
 func WithTLSFiles(files TLSFiles) Option {
 	return func(c *Client) {
 		last, err := files.forcedCertConfig()
@@ -60,16 +60,13 @@ func WithTLSFiles(files TLSFiles) Option {
 	}
 }
 
-// forcedCertConfig is like Config, but sends the certificate to every server that asks for one. By
-// default crypto/tls omits a certificate whose authority the server does not list, and the client
-// silently becomes anonymous.
+// forcedCertConfig is like Config, but sends the certificate to every server that asks for one.
 func (f TLSFiles) forcedCertConfig() (*tls.Config, error) {
 	config, err := f.Config()
-	if err == nil && len(config.Certificates) > 0 {
-		cert := &config.Certificates[0]
-		config.GetClientCertificate = func(*tls.CertificateRequestInfo) (*tls.Certificate, error) { return cert, nil }
+	if err != nil {
+		return nil, err
 	}
-	return config, err
+	return certs.AlwaysPresent(config), nil
 }
 
 // Config reads the files and returns their configuration.
@@ -203,11 +200,7 @@ func (c *Client) tlsMismatch(err error) bool {
 // countTLSFailures returns how many addresses in err failed because of TLS, or 0 if any failed for
 // another reason.
 func countTLSFailures(err error) int {
-	var all noAnswerErrors
-	var single *Silence
-	if !errors.As(err, &all) && errors.As(err, &single) {
-		all = noAnswerErrors{single}
-	}
+	all := silencesIn(err)
 	if slices.ContainsFunc(all, func(s *Silence) bool { return silence.TLSFailure(s.Err) == "" }) {
 		return 0
 	}

@@ -224,7 +224,7 @@ func TestClientWithoutTLSFailsAtOnce(t *testing.T) {
 		{"an authority that is not known", "https://" + secure,
 			"is not trusted: certificate signed by unknown authority", client.ErrUnavailable, nil},
 		{"no certificate where one is needed", strict, "refuses the certificate of this client, or requires one",
-			client.ErrUnavailable, []client.Option{a.files("")}},
+			client.ErrDenied, []client.Option{a.files("")}},
 	} {
 		c, err := client.New([]string{x.at}, x.opts...)
 		testutil.Must(t, err)
@@ -297,32 +297,4 @@ func TestUnusableTLSFilesAreRefused(t *testing.T) {
 		client.WithHTTPClient(http.DefaultClient)); err == nil {
 		t.Error("WithTLS and WithHTTPClient were accepted together")
 	}
-}
-
-func TestCertificateOfAnotherAuthorityGetsAClearError(t *testing.T) {
-	a, other := newAuthority(t, "paxos"), newAuthority(t, "other")
-	files := client.WithTLSFiles(client.TLSFiles{
-		Authorities: a.AuthorityFile(),
-		Certificate: other.Certificate(other.issueUser("alice")),
-		Key:         other.Key("alice"),
-	})
-	address := a.serve(a.issueNode("client1", "paxos"), tls.VerifyClientCertIfGiven, http.HandlerFunc(answerHealth))
-	err := callHealth(t, address, files)
-	if !errors.Is(err, client.ErrUnavailable) ||
-		!strings.Contains(err.Error(), "not trust the certificate's authority") {
-		t.Errorf("an authority that is not trusted: %v", err)
-	}
-	both := append(mustRead(t, a.AuthorityFile()), mustRead(t, other.AuthorityFile())...)
-	testutil.Must(t, os.WriteFile(a.AuthorityFile(), both, 0o644))
-	if err := callHealth(t, a.serve("client1", tls.RequireAndVerifyClientCert, http.HandlerFunc(answerHealth)),
-		files); err != nil {
-		t.Errorf("while both are trusted: %v", err)
-	}
-}
-
-func mustRead(t *testing.T, path string) []byte {
-	t.Helper()
-	content, err := os.ReadFile(path)
-	testutil.Must(t, err)
-	return content
 }

@@ -29,11 +29,11 @@ type watchState struct {
 	next          uint64 // the first revision not yet seen; 0 means now
 	onProgress    func(Progress)
 	onTrouble     func(error)
-	refusals      int           // consecutive services that refused the watch
-	silentStreams int           // consecutive streams that fell silent soon after they began
-	tlsFailures   int           // consecutive TLS failures
-	retryAfter    time.Duration // the Retry-After of the last refusal
-	initial       *initialRead  // with WatchInitial
+	refusals      int            // consecutive services that refused the watch
+	silentStreams int            // consecutive streams that fell silent soon after they began
+	tlsFailures   noAnswerErrors // the addresses of the last attempts, if TLS failed at all of these
+	retryAfter    time.Duration  // the Retry-After of the last refusal
+	initial       *initialRead   // with WatchInitial
 }
 
 // WatchFrom starts the watch at a revision, inclusive. By default, or with 0, a watch yields only future changes.
@@ -65,7 +65,8 @@ func (b *Behind) Error() string {
 
 // Watch yields the changes of a span as they happen, one revision at a time, in order, with no gaps
 // or duplicates. If a service fails or is cut off, Watch resumes at another one, and it keeps retrying
-// while none answers (see [OnTrouble]). Break out of the loop or cancel ctx to end it.
+// while none answers (see [OnTrouble]), or all refuse a client that they have accepted before for its
+// certificate. Break out of the loop or cancel ctx to end it.
 //
 // Watch stops after it yields an error. The error wraps ctx's error, or says why the request was
 // refused, or is [ErrCompacted] if the next changes are no longer kept. With [WatchInitial], the
@@ -87,7 +88,7 @@ func (c *Client) Watch(ctx context.Context, span KeySpan, opts ...WatchOption) i
 			if !more {
 				return
 			}
-			transient := errors.Is(err, ErrUnavailable)
+			transient := errors.Is(err, ErrUnavailable) || isCertificateRefused(err)
 			if transient && w.onTrouble != nil {
 				w.onTrouble(err)
 			}
@@ -95,14 +96,13 @@ func (c *Client) Watch(ctx context.Context, span KeySpan, opts ...WatchOption) i
 				yield(Changes{}, &callError{ErrUnavailable, ended})
 				return
 			}
-			if countTLSFailures(err) > 0 {
-				w.tlsFailures++
-			} else {
-				w.tlsFailures = 0
-			}
 			// If TLS has failed at every address, and none has ever answered, a retry cannot help.
-			mismatch := w.tlsFailures >= len(c.addresses) && !c.hasAnswered.Load()
-			if err != nil && (mismatch || !transient && !w.restartInitial(err)) {
+			w.recordTLSFailures(err, len(c.addresses))
+			if len(w.tlsFailures) >= len(c.addresses) && !c.hasAnswered.Load() {
+				yield(Changes{}, w.tlsFailures.classify(len(c.addresses)))
+				return
+			}
+			if err != nil && !transient && !w.restartInitial(err) {
 				yield(Changes{}, err)
 				return
 			}
@@ -120,6 +120,16 @@ func (c *Client) Watch(ctx context.Context, span KeySpan, opts ...WatchOption) i
 			}
 		}
 	}
+}
+
+// recordTLSFailures updates w.tlsFailures with the error of an attempt. It keeps one failure for each address.
+func (w *watchState) recordTLSFailures(err error, addresses int) {
+	if countTLSFailures(err) == 0 {
+		w.tlsFailures = nil
+		return
+	}
+	w.tlsFailures = append(w.tlsFailures, silencesIn(err)...)
+	w.tlsFailures = w.tlsFailures[max(0, len(w.tlsFailures)-addresses):]
 }
 
 func (w *watchState) buildQuery() error {

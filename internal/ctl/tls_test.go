@@ -74,7 +74,7 @@ func TestCommandsSpeakTLSWhereTheClusterDoes(t *testing.T) {
 		// gossip's addresses have no https://
 		{"status --endpoints " + secure, variables, ExitUnavailable, secure + "  alive   ok"},
 		{"put k v --endpoints " + secure, nil, ExitUsage, "speaks TLS only\n--tls-ca FILE"},
-		{"put k v --endpoints " + secure + " " + ca, nil, ExitUnavailable,
+		{"put k v --endpoints " + secure + " " + ca, nil, ExitDenied,
 			"check --tls-cert FILE and --tls-key FILE"},
 		{"put k v --endpoints " + secure + " --tls-ca other/ca.crt", nil, ExitUnavailable,
 			"--tls-ca FILE names the authority to trust"},
@@ -96,6 +96,29 @@ func TestCommandsSpeakTLSWhereTheClusterDoes(t *testing.T) {
 		if got.code != x.code || !strings.Contains(got.stdout+got.stderr, x.wantText) {
 			t.Errorf("%s, with %d variables: want exit code %d and %q\n%v",
 				x.line, len(x.variables), x.code, x.wantText, got)
+		}
+	}
+}
+
+func TestRefusedCertificateEndsEveryCommandWithExitCode7(t *testing.T) {
+	t.Chdir(t.TempDir())
+	for _, line := range []string{"init", "node client1", "init --dir other", "operator eve --dir other"} {
+		checkCertsCommand(t, line, ExitOK, "")
+	}
+	first, second := startTLSService(t), startTLSService(t)
+	both := first + "," + second
+	flags := " --endpoints " + both + " --tls-ca certs/ca.crt --tls-cert other/operator.eve.crt " +
+		"--tls-key other/operator.eve.key"
+	for _, line := range []string{
+		"get k", "put k v", "watch k", "watch k --initial", "lock l", "lease keep-alive 00000000000000ab", "send v",
+		"service watch", "export -", "user list", "status", "explain", "members", "leader", "logs", "audit", "slow",
+		"member list", "lower-tls", "backup a.backup", "propose v", "init", "init --acceptors " + both, "ui",
+		"leader --proposers " + both, "get k --node client1",
+	} {
+		got := run(t.Context(), nil, strings.Fields(line+flags)...)
+		if got.code != ExitDenied || !strings.Contains(got.stderr, "does not trust the certificate's authority") ||
+			!strings.Contains(got.stderr, "check --tls-cert FILE") {
+			t.Errorf("%s: want exit code 7 with the cause\n%v", line, got)
 		}
 	}
 }

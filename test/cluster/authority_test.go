@@ -4,14 +4,23 @@ package cluster
 
 import (
 	"bufio"
+	"context"
 	"crypto/tls"
+	"errors"
 	"fmt"
 	"io"
+	"iter"
 	"net/http"
 	"path/filepath"
+	"slices"
+	"strings"
+	"sync"
 	"testing"
 	"time"
 
+	"paxos/client"
+	"paxos/internal/base/exit"
+	"paxos/internal/ctl"
 	"paxos/paxos"
 	"paxos/test/support/authority"
 	"paxos/test/support/testcluster"
@@ -96,5 +105,107 @@ func TestDroppedAuthorityLosesItsConnectionsOnEveryPort(t *testing.T) {
 			t.Error("the machine of the dropped authority still writes")
 		}
 		testutil.Must(t, m3.Do(paxos.LearnerRole, "GET /kv/k?consistency=stale", "").Want(http.StatusOK, "before"))
+	})
+}
+
+// A program gets its new certificate only after the nodes have dropped the old authority.
+func TestRenewalsAndWatchesOutlastARefusedCertificate(t *testing.T) {
+	runWithOldAuthority(t, func(t *testing.T, c *testcluster.Cluster, old *authority.Authority, drop func()) {
+		const ttl = 30 * time.Second
+		dir, hosts := t.TempDir(), c.Except(c.Host("m3"))
+		c.Authority.Write(t, dir, old.User(t, "app"))
+		port := testcluster.Port(paxos.ClientRole)
+		store, err := client.New([]string{hosts[0].URL(port), hosts[1].URL(port)}, client.WithDialer(c.Dial),
+			client.WithTLSFiles(client.TLSFiles{Authorities: filepath.Join(dir, "ca.pem"),
+				Certificate: filepath.Join(dir, "cert.pem"), Key: filepath.Join(dir, "key.pem")}))
+		testutil.Must(t, err)
+		defer store.Close()
+		ctx, cancel := context.WithCancel(t.Context())
+		defer cancel()
+		lease, leaseErr := store.Grant(ctx, ttl)
+		lock, lockErr := store.Lock(ctx, "l", client.TTL(ttl))
+		testutil.Must(t, leaseErr, lockErr)
+		tasks := map[string]func() error{
+			"the renewal": func() error { return store.KeepAliveUntil(ctx, lease.ID) },
+			"the watch":   func() error { return awaitFirst(store.Watch(ctx, client.One("k")), nil) },
+			"the observer": func() error {
+				return awaitFirst(store.Election("e").Observe(ctx), func(p client.Place) bool { return !p.Held })
+			},
+			"the waiter": func() error {
+				next, err := store.Lock(ctx, "l", client.TTL(ttl))
+				if err != nil {
+					return err
+				}
+				return next.Unlock(ctx)
+			},
+		}
+		ended := make(chan struct{}, len(tasks))
+		for name, task := range tasks {
+			go func() {
+				if err := task(); err != nil {
+					t.Errorf("%s: %v", name, err)
+				}
+				ended <- struct{}{}
+			}()
+		}
+		c.Sleep(time.Second)
+
+		drop()
+		if _, err := store.Put(ctx, "k", "refused"); !errors.Is(err, client.ErrDenied) {
+			t.Errorf("a write with the old certificate: %v", err)
+		}
+		c.Sleep(ttl / 2)
+		c.Authority.Write(t, dir, c.Authority.User(t, "app"))
+		c.Sleep(ttl)
+		_, leaseErr = store.Lease(ctx, lease.ID)
+		_, putErr := store.Put(ctx, "k", "v", lock.Fence())
+		leader, err := store.Election("e").Campaign(ctx, "v")
+		testutil.Must(t, leaseErr, putErr, err, lock.Unlock(ctx))
+		for range len(tasks) - 1 {
+			<-ended
+		}
+		testutil.Must(t, leader.Resign(ctx))
+		cancel()
+		<-ended // the renewal
+	})
+}
+
+// awaitFirst returns after the first result that is not skipped. skip may be nil.
+func awaitFirst[T any](results iter.Seq2[T, error], skip func(T) bool) error {
+	for result, err := range results {
+		if err != nil || skip == nil || !skip(result) {
+			return err
+		}
+	}
+	return nil
+}
+
+// The follower starts while it is refused, as after a restart of its host.
+func TestPaxosctlOutlastsARefusedCertificate(t *testing.T) {
+	runWithOldAuthority(t, func(t *testing.T, c *testcluster.Cluster, old *authority.Authority, drop func()) {
+		dir, m1 := t.TempDir(), c.Host("m1")
+		c.Authority.Write(t, dir, old.Operator(t, "backup"))
+		ctx, cancel := context.WithCancel(t.Context())
+		var running sync.WaitGroup
+		start := func(wantText string, args ...string) {
+			args = slices.Concat([]string{"paxosctl"}, args, authority.Flags(dir),
+				[]string{"--endpoints", m1.Address(testcluster.Port(paxos.ClientRole))})
+			running.Go(func() {
+				var out, errs strings.Builder
+				code := ctl.Run(ctx, args, ctl.Streams{Out: &out, Err: &errs, Network: c.User})
+				if ctx.Err() == nil || code != exit.OK || !strings.Contains(out.String()+errs.String(), wantText) {
+					t.Errorf("%s: exit code %d, want 0 at the end and %q:\n%s%s", args, code, wantText, &out, &errs)
+				}
+			})
+		}
+		start("the store answers again", "service", "watch")
+		c.Sleep(time.Second)
+		drop()
+		start("a base of", "backup", "--follow", "--to", t.TempDir())
+		c.Sleep(10 * time.Second)
+		c.Authority.Write(t, dir, c.Authority.Operator(t, "backup"))
+		c.Sleep(20 * time.Second)
+		cancel()
+		running.Wait()
 	})
 }

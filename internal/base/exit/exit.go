@@ -31,7 +31,7 @@ var Codes = []struct {
 	{Conflict, "conflict with the current state"},
 	{Unavailable, "unavailable: this call certainly applied nothing; send it again"},
 	{Unknown, "unknown: it may be applied now, later or never; see paxosctl outcome"},
-	{Denied, "not allowed: log in, or ask for the right; nothing was changed"},
+	{Denied, "not allowed: log in, use a trusted certificate, or ask for the right; nothing was changed"},
 	{NoProgram, "the command to run is missing or not executable"},
 	{Interrupted, "interrupted by Ctrl-C or SIGTERM before it was done"},
 }

@@ -1,6 +1,7 @@
 package silence
 
 import (
+	"cmp"
 	"crypto/tls"
 	"errors"
 	"net"
@@ -31,6 +32,16 @@ func CertRejected(err error) bool {
 	var alert *net.OpError
 	return errors.As(err, &alert) && alert.Op == "remote error" && slices.ContainsFunc(certificateAlerts,
 		func(a tls.AlertError) bool { return a.Error() == alert.Err.Error() })
+}
+
+// Pick returns the error to report when several addresses have failed: the first that is not nil, as cmp.Or does. It
+// passes over an address that has refused the client's certificate, unless all have: during the change of an authority,
+// that address may only lack the new files.
+func Pick(errs ...error) error {
+	if i := slices.IndexFunc(errs, func(err error) bool { return err != nil && !CertRejected(err) }); i >= 0 {
+		return errs[i]
+	}
+	return cmp.Or(errs...)
 }
 
 // tlsAlertErrorPrefix is the start of net/http's error when a server answers a plain HTTP request with a TLS alert.

@@ -119,12 +119,12 @@ func operatorConfig(cert tls.Certificate, authoritiesPEM []byte) (*tls.Config, e
 	if !authorities.AppendCertsFromPEM(authoritiesPEM) {
 		return nil, errors.New("its ca.crt has no certificate in PEM")
 	}
-	return &tls.Config{
+	return certs.AlwaysPresent(&tls.Config{
 		Certificates: []tls.Certificate{cert},
 		RootCAs:      authorities,
 		ServerName:   forwardedHost,
 		MinVersion:   tls.VersionTLS13,
-	}, nil
+	}), nil
 }
 
 // sendAsOperator sends a request through a port-forward. TLS ends at the node, so the request's own httptrace shows

@@ -16,6 +16,7 @@ import (
 	"paxos/client/api"
 	"paxos/internal/base/exit"
 	"paxos/internal/base/human"
+	"paxos/internal/base/silence"
 	"paxos/internal/cluster/diagnose"
 	"paxos/internal/ctl/cli"
 	"paxos/internal/disk/snapshot"
@@ -80,7 +81,7 @@ func (b *backupCmd) backUp(ctx context.Context, p *cli.Cluster, to destination) 
 // backUpFromAny tries one learner after another, as long as the destination can be restarted.
 func (b *backupCmd) backUpFromAny(ctx context.Context, p *cli.Cluster, learners []string, to destination) (Summary,
 	error) {
-	last := errNoLearner()
+	var last error
 	for i, address := range learners {
 		out := &countedWriter{destination: to}
 		s, err := b.backUpFrom(ctx, p, address, out)
@@ -91,9 +92,9 @@ func (b *backupCmd) backUpFromAny(ctx context.Context, p *cli.Cluster, learners 
 		isStranger := problem != nil && problem.Kind() == "wrong-cluster"
 		absent := isStranger || errors.As(err, new(*client.Silence))
 		if !cli.LacksQuorum(last) || !absent { // keep a "no quorum" error, which says more
-			last = err
+			last = silence.Pick(err, last)
 		}
-		if ctx.Err() != nil || !isStranger && !errors.Is(err, client.ErrUnavailable) || i == len(learners)-1 {
+		if ctx.Err() != nil || !absent && !errors.Is(err, client.ErrUnavailable) || i == len(learners)-1 {
 			break
 		}
 		if out.Writer != nil && to.isStream {
@@ -103,7 +104,7 @@ func (b *backupCmd) backUpFromAny(ctx context.Context, p *cli.Cluster, learners 
 			b.Note("%s; beginning again with the learner at %s", sentence, learners[i+1])
 		}
 	}
-	return Summary{}, backupError(last)
+	return Summary{}, backupError(cmp.Or(last, errNoLearner()))
 }
 
 // furthestFirst sorts learners by how much they have applied, silent ones last.

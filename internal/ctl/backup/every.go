@@ -9,6 +9,7 @@ import (
 
 	"paxos/internal/base/exit"
 	"paxos/internal/base/human"
+	"paxos/internal/base/silence"
 	"paxos/internal/base/sleep"
 	"paxos/internal/ctl/cli"
 	"paxos/internal/disk/backups"
@@ -113,20 +114,18 @@ func (k *scheduleCmd) untilDue(ctx context.Context, p *cli.Cluster) (time.Durati
 
 // fetchClusterID returns the cluster's id, from the first endpoint that knows it.
 func fetchClusterID(ctx context.Context, p *cli.Cluster) (paxos.ClusterID, error) {
-	var last error
+	var failure, blank error
 	for _, address := range p.Endpoints {
-		h, err := p.Health(ctx, address)
-		if err == nil && !h.Cluster.IsZero() {
+		switch h, err := p.Health(ctx, address); {
+		case err != nil:
+			failure = silence.Pick(failure, err)
+		case h.Cluster.IsZero():
+			blank = exit.Errorf(exit.Unavailable, "paxosctl init", "the cluster is not initialised")
+		default:
 			return h.Cluster, nil
 		}
-		if last == nil {
-			last = err
-		}
 	}
-	if last == nil {
-		last = exit.Errorf(exit.Unavailable, "paxosctl init", "the cluster is not initialised")
-	}
-	return paxos.ClusterID{}, last
+	return paxos.ClusterID{}, silence.Pick(failure, blank)
 }
 
 func (k *scheduleCmd) reportRetry(cmd *cobra.Command, err error, wait time.Duration) {

@@ -113,7 +113,8 @@ func (f *followCmd) keepFollowing(ctx context.Context, follower *archive.Followe
 		} else if isPlaceError {
 			f.reportProblem(ctx, err)
 		}
-		if !f.hasStored && slices.Contains([]int{exit.Usage, exit.NotFound, exit.Denied}, cli.ExitCode(err)) {
+		needsOperator := slices.Contains([]int{exit.Usage, exit.NotFound, exit.Denied}, cli.ExitCode(err))
+		if needsOperator && !f.hasStored && !cli.IsCertificateRefused(err) { // new files may arrive at any moment
 			return err
 		}
 		f.report(err)
@@ -181,7 +182,9 @@ func (f *followCmd) follow(ctx context.Context, follower *archive.Follower) erro
 		return err
 	}
 	defer p.Close()
-	if _, err := fetchClusterID(ctx, p); err != nil { // drop its hint to run init: a restore may be pending
+	if _, err := fetchClusterID(ctx, p); cli.IsCertificateRefused(err) {
+		return err
+	} else if err != nil { // drop its hint to run init: a restore may be pending
 		return exit.Errorf(cli.ExitCode(err), "", "waiting for the cluster: %s", cli.Sentence(err))
 	}
 	pool := f.newPool(p)

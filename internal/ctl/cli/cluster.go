@@ -152,7 +152,7 @@ func (env *Env) startHint(err error, fallback string) string {
 // platform is the local cluster or Kubernetes; other clusters have none.
 func (env *Env) Nodes(ctx context.Context, p *Cluster) ([]diagnose.Target, error) {
 	found, err := env.GossipMembers(ctx, p)
-	if err != nil && p.Local == nil && p.Kube == nil {
+	if err != nil && p.Local == nil && p.Kube == nil || IsCertificateRefused(err) {
 		return nil, err
 	}
 	// Without a platform, make nodes of other clusters refuse our requests. With one, every node that it lists must be
@@ -238,7 +238,7 @@ func (env *Env) AddressesOf(ctx context.Context, p *Cluster, role paxos.RoleName
 		return list, nil // gossip would list the same nodes again, by their pods' addresses
 	}
 	found, err := env.GossipMembers(ctx, p)
-	if err != nil && len(list) == 0 {
+	if err != nil && len(list) == 0 || IsCertificateRefused(err) {
 		return nil, err
 	}
 	p.BindNodes(found.Lineage)
@@ -266,8 +266,8 @@ func (p *Cluster) Transport() (http.RoundTripper, error) {
 	if p.Kube != nil {
 		return p.Kube, nil
 	}
-	config, err := p.tlsFiles.Config()
-	transport := &http.Transport{TLSClientConfig: config, DisableCompression: true, DialContext: p.dial}
+	_, err := p.tlsFiles.Config()
+	transport := &http.Transport{DisableCompression: true, DialContext: p.dial, DialTLSContext: p.dialTLS}
 	return tlsnet.Dialer{Cluster: func() paxos.Lineage { return paxos.Lineage{Cluster: p.id} }}.Bind(transport), err
 }
 

@@ -74,6 +74,8 @@ func Describe(err error) (sentence, hint string) {
 		return problem.Detail, translateHint(problem.Hint)
 	case errors.Is(err, service.ErrUsage):
 		return strings.TrimPrefix(err.Error(), service.ErrUsage.Error()+": "), "see --help"
+	case IsCertificateRefused(err):
+		return strings.TrimPrefix(err.Error(), client.ErrDenied.Error()+": "), RefusedCertificateHint
 	case errors.Is(err, client.ErrUnavailable) && errors.As(err, &kubeErr) && kubeErr.AffectsCluster():
 		return kubeErr.Detail, kubeErr.Hint
 	case errors.Is(err, client.ErrUnavailable):

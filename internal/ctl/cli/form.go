@@ -30,6 +30,7 @@ func (env *Env) FormCluster(ctx context.Context, acceptors []string, timeoutHint
 	ticker := time.NewTicker(200 * time.Millisecond)
 	defer ticker.Stop()
 	printed, answered := map[string]bool{}, false
+	refusals := 0       // consecutive refusals of the certificate
 	var noLearner error // the last refusal caused by a silent learner
 	for attempt := 0; ; attempt++ {
 		pending := "the acceptors to form the cluster"
@@ -40,7 +41,12 @@ func (env *Env) FormCluster(ctx context.Context, acceptors []string, timeoutHint
 			sentence, hint := Describe(err)
 			noLearner = exit.Errorf(exit.Unavailable, hint, "%s", sentence)
 		}
+		if refusals++; !IsCertificateRefused(err) {
+			refusals = 0
+		}
 		switch {
+		case refusals == len(acceptors) && !answered:
+			return result, err
 		case errors.Is(err, client.ErrConflict), errors.Is(err, client.ErrBadRequest), errors.Is(err, client.ErrNotFound):
 			return result, withRecoverHint(err)
 		case err != nil:

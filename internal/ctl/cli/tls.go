@@ -2,7 +2,10 @@ package cli
 
 import (
 	"cmp"
+	"context"
+	"crypto/tls"
 	"errors"
+	"net"
 	"net/http"
 	"strings"
 
@@ -11,6 +14,7 @@ import (
 	"paxos/client"
 	"paxos/internal/base/exit"
 	"paxos/internal/base/human"
+	"paxos/internal/base/silence"
 	"paxos/internal/security/certs"
 )
 
@@ -82,11 +86,32 @@ func (env *Env) tlsHint(err error) string {
 			"$PAXOS_TLS_CA; or restart that node with its certificates"
 	case strings.Contains(text, " is not trusted: "):
 		return "nothing was changed; --tls-ca FILE names the authority to trust, such as certs/ca.crt"
-	case strings.Contains(text, " does not trust the certificate's authority"):
-		return "nothing was changed; --tls-cert FILE must come from an authority that the nodes trust; " +
-			"use a new authority's certificates only after all nodes trust it"
-	case strings.Contains(text, " refuses the certificate of this client"):
-		return "nothing was changed; check --tls-cert FILE and --tls-key FILE; paxosctl certs show lists expiry dates"
 	}
 	return ""
+}
+
+// IsCertificateRefused reports whether a call has failed because all its addresses refuse the caller's certificate. A
+// command that asks one node after another passes over such a node, and reports the error of silence.Pick.
+func IsCertificateRefused(err error) bool {
+	return errors.Is(err, client.ErrDenied) && silence.CertRejected(err)
+}
+
+// RefusedCertificateHint is the hint for an error for which IsCertificateRefused is true.
+const RefusedCertificateHint = "nothing was changed; check --tls-cert FILE and --tls-key FILE: the nodes must trust " +
+	"the certificate's authority, and paxosctl certs show lists authorities and expiry dates"
+
+// dialTLS connects to a node with the files as they are now, so that a long command outlives their renewal.
+func (p *Cluster) dialTLS(ctx context.Context, network, address string) (net.Conn, error) {
+	config, err := p.tlsFiles.Config()
+	if err != nil {
+		return nil, err
+	}
+	if config.ServerName, _, err = net.SplitHostPort(address); err != nil {
+		return nil, err
+	}
+	plain, err := p.dial(ctx, network, address)
+	if err != nil {
+		return nil, err
+	}
+	return tls.Client(plain, certs.AlwaysPresent(config)), nil // http.Transport runs the handshake
 }

@@ -61,7 +61,7 @@ func (l *scanner) scan(ctx context.Context) error {
 			if ctx.Err() != nil {
 				return ctx.Err()
 			}
-			if errors.Is(err, client.ErrDenied) {
+			if errors.Is(err, client.ErrDenied) && !cli.IsCertificateRefused(err) {
 				return err // only root may read the log
 			}
 			n.silentReason, _ = cli.Describe(err)

@@ -14,6 +14,7 @@ import (
 	"paxos/client"
 	"paxos/internal/base/exit"
 	"paxos/internal/base/human"
+	"paxos/internal/base/silence"
 	"paxos/internal/cluster/diagnose"
 	"paxos/internal/ctl/cli"
 	"paxos/paxos"
@@ -74,7 +75,7 @@ func slowRequests(ctx context.Context, env *cli.Env, p *cli.Cluster) ([]client.S
 	asking.Wait()
 	if len(errs) > 0 && !slices.Contains(errs, nil) {
 		denied := slices.IndexFunc(errs, func(err error) bool { return errors.Is(err, client.ErrDenied) })
-		return nil, errs[max(denied, 0)]
+		return nil, silence.Pick(errs[max(denied, 0)], silence.Pick(errs...))
 	}
 	list := []client.SlowRequest{}
 	for i, n := range nodes {

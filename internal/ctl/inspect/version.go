@@ -13,6 +13,7 @@ import (
 	"paxos/client"
 	"paxos/internal/base/exit"
 	"paxos/internal/base/human"
+	"paxos/internal/base/silence"
 	"paxos/internal/base/sleep"
 	"paxos/internal/ctl/cli"
 	"paxos/internal/service"
@@ -97,7 +98,7 @@ func clusterVersion(env *cli.Env, cmd *cobra.Command, clusterNamed, raise bool) 
 	if err != nil {
 		return v, err
 	}
-	err = exit.Errorf(exit.Unavailable, "paxosctl members lists the nodes", "no learner is known")
+	var last error
 	for _, address := range learners {
 		if raise {
 			v, err = raiseFully(ctx, p, address)
@@ -107,8 +108,9 @@ func clusterVersion(env *cli.Env, cmd *cobra.Command, clusterNamed, raise bool) 
 		if err == nil {
 			return v, nil
 		}
+		last = silence.Pick(err, last)
 	}
-	return v, err
+	return v, cmp.Or(last, exit.Errorf(exit.Unavailable, "paxosctl members lists the nodes", "no learner is known"))
 }
 
 // raiseFully raises the cluster version to the highest that the learner supports, and waits until the learner reports

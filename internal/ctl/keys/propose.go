@@ -15,6 +15,7 @@ import (
 
 	"paxos/client"
 	"paxos/internal/base/exit"
+	"paxos/internal/base/silence"
 	"paxos/internal/ctl/cli"
 	"paxos/paxos"
 )
@@ -73,7 +74,9 @@ func proposerAddress(ctx context.Context, env *cli.Env, p *cli.Cluster) (string,
 		return "", err
 	}
 	leader, err := p.LeaderAmong(ctx, proposers)
-	if err != nil {
+	if cli.IsCertificateRefused(err) {
+		return "", err
+	} else if err != nil {
 		return "", exit.Errorf(exit.Unavailable, "paxosctl explain shows what is missing", "%s", cli.Sentence(err))
 	}
 	return env.AddressOf(ctx, p, leader.Node)
@@ -109,6 +112,8 @@ func propose(ctx context.Context, p *cli.Cluster, address string, v proposal) (p
 	code := exit.Unknown
 	if problem, ok := errors.AsType[*client.Problem](err); ok {
 		code = codeOfRefusal(problem)
+	} else if silence.CertRejected(err) {
+		code, sentence, hint = exit.Denied, silence.Describe(address, 0, err).Error(), cli.RefusedCertificateHint
 	} else if !written.Load() && ctx.Err() == nil {
 		code = exit.Unavailable
 	}

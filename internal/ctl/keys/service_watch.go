@@ -14,6 +14,7 @@ import (
 
 	"paxos/client"
 	"paxos/internal/base/human"
+	"paxos/internal/base/sleep"
 	"paxos/internal/ctl/cli"
 )
 
@@ -57,6 +58,8 @@ func (w *serviceWatcher) follow(ctx context.Context) error {
 		switch {
 		case ctx.Err() != nil:
 			return nil
+		case cli.IsCertificateRefused(err): // its files may be renewed at any moment
+			sleep.For(ctx, time.Second)
 		case err != nil && !errors.Is(err, client.ErrUnavailable) && !errors.Is(err, client.ErrUnknown):
 			return err
 		}

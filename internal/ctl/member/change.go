@@ -168,7 +168,9 @@ func (c *memberChange) Membership(ctx context.Context) (client.Membership, error
 // Submit implements membership.Cluster.
 func (c *memberChange) Submit(ctx context.Context, step client.MemberChange) (client.Membership, bool, error) {
 	current, err := c.cluster.ChangeMembers(ctx, c.learnerAddress, step)
-	return current, errors.Is(err, client.ErrUnknown) || errors.Is(err, client.ErrUnavailable), err
+	mayPass := errors.Is(err, client.ErrUnknown) || errors.Is(err, client.ErrUnavailable) ||
+		cli.IsCertificateRefused(err) // another learner may accept it
+	return current, mayPass, err
 }
 
 func (c *memberChange) run(ctx context.Context, want client.MemberChange) error {

@@ -53,6 +53,8 @@ func (w *importWriter) stopError(ctx context.Context, err error) error {
 	}
 	hint := w.resumeHint() + "; paxosctl explain shows what is missing"
 	switch {
+	case cli.IsCertificateRefused(err):
+		hint = "once the nodes trust your certificate, " + w.resumeHint()
 	case errors.Is(err, client.ErrDenied):
 		hint = "once you have permission to write all the keys, " + w.resumeHint()
 	case cli.IsFull(err):

@@ -177,6 +177,8 @@ func (w *writer) stopError(ctx context.Context, items []*item, err error) error 
 	}
 	code, hint := cli.ExitCode(err), repeatHint+"; paxosctl explain shows what is wrong"
 	switch {
+	case cli.IsCertificateRefused(err):
+		hint = "once the nodes trust your certificate, " + repeatHint
 	case errors.Is(err, client.ErrDenied):
 		hint = "once you may write all the keys, " + repeatHint
 	case cli.IsFull(err):

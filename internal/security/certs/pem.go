@@ -140,6 +140,17 @@ func WithKey(chain []*x509.Certificate, keyPath string) (tls.Certificate, error)
 	return pair, nil
 }
 
+// AlwaysPresent makes a client send the certificate in config, if there is one, to every server that asks for one. It
+// returns config. By default crypto/tls omits a certificate whose authority the server does not list, and the client
+// silently becomes anonymous.
+func AlwaysPresent(config *tls.Config) *tls.Config {
+	if len(config.Certificates) > 0 {
+		cert := &config.Certificates[0]
+		config.GetClientCertificate = func(*tls.CertificateRequestInfo) (*tls.Certificate, error) { return cert, nil }
+	}
+	return config
+}
+
 // pemFile is a PEM file that is being changed. All text outside the changed blocks stays as it is: a user's file may
 // hold a certificate, its chain, its key and comments.
 type pemFile struct {
