@@ -34,7 +34,8 @@
 //   - POST /ui/api/hand/ID/MESSAGE: passes hold, release, prepare or accept on to a node. It returns the status, the
 //     answer, and the command for curl.
 //   - POST /ui/api/scenes/NAME: plays a scene, and streams a server-sent event named "step" for each of its steps. A
-//     scene that deletes a disk plays only with ?confirm. Closing the stream ends the scene.
+//     scene that deletes a disk plays only with ?confirm. Closing the stream ends the scene, and so does the end of
+//     its caller's login.
 //   - POST /ui/api/next: continues a scene after a step with "waits":true.
 //   - POST /ui/api/faults: in a local cluster: kind is kill, pause or cut, of one node or machine, for 1 to 300 seconds
 //     (default 30).

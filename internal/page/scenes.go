@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"net/http"
+	"sync"
 	"time"
 
 	"github.com/gin-gonic/gin"
@@ -33,7 +34,8 @@ func (s *Server) GetScenes(c *gin.Context) error {
 	return storeio.Reply(c, http.StatusOK, map[string]any{"scenes": list})
 }
 
-// PostScene plays a scene, and streams its steps as server-sent events. The scene ends when the request does.
+// PostScene plays a scene, and streams its steps as server-sent events. The scene ends when the request does, or
+// its caller's login.
 func (s *Server) PostScene(c *gin.Context) error {
 	sc, stage, err := s.stageFor(c)
 	if err != nil {
@@ -49,6 +51,12 @@ func (s *Server) PostScene(c *gin.Context) error {
 	defer close(run.ended)
 	defer s.playing.Store(nil)
 
+	if c.GetString(authorizationKey) != "" {
+		proof := storeio.CredentialsOf(c.Request)
+		var checker sync.WaitGroup
+		checker.Go(func() { s.awaitEndOfLogin(ctx, proof); cancel() })
+		defer func() { cancel(); checker.Wait() }()
+	}
 	steps := make(chan scene.Step)
 	stage.Show = func(ctx context.Context, step scene.Step) error { return s.showStep(ctx, stage, steps, step) }
 	go func() {

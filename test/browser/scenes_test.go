@@ -20,6 +20,8 @@ func TestPageExplainsCollisionsHoldsAndRefusals(t *testing.T) {
 
 func TestPageLogsInAtAClosedCluster(t *testing.T) { runOnNodesAndMachines(t, "closed.test.js") }
 
+func TestPageFollowsTheEndOfALogin(t *testing.T) { t.Parallel(); runJSTest(t, "login.test.js") }
+
 // runOnNodesAndMachines runs a test file against a cluster of separate nodes and against a cluster of machines. It runs
 // both at once, whatever -parallel says, because each spends much of its time waiting.
 func runOnNodesAndMachines(t *testing.T, file string) {

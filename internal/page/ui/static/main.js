@@ -4,8 +4,8 @@ import { cluster, connect } from './lib/feed.js';
 import { keepFocus } from './lib/focus.js';
 import { html, render, useEffect } from './lib/html.js';
 import { language, t } from './lib/i18n.js';
-import { identify, login, logOut } from './lib/login.js';
-import { leaving, route, unlessUnsaved, unsaved } from './lib/route.js';
+import { login, resumeLogin, viewKey } from './lib/login.js';
+import { leaving, route, unsaved } from './lib/route.js';
 import { theme, useStore } from './lib/store.js';
 import { FaultBanner, OldBanner } from './parts/banners.js';
 import { Confirm } from './parts/basics.js';
@@ -15,7 +15,7 @@ import { HealthView } from './views/health.js';
 import { KeysView } from './views/keys.js';
 import { LeasesView, LocksView, ServicesView, ValuesView } from './views/lists.js';
 import { LogView } from './views/log.js';
-import { LoginForm } from './views/login.js';
+import { Account, LoginForm, LoginNotices } from './views/login.js';
 import { ScenesView } from './views/scenes.js';
 
 const views = {
@@ -40,12 +40,10 @@ const Tabs = ({ names, current, label }) => html`<nav class="tabs" aria-label=${
 </nav>`;
 
 function Preferences() {
-  const { user } = useStore(login);
   const dark = useStore(theme) === 'dark';
   const other = language.value === 'en' ? 'pt' : 'en';
   return html`<div class="preferences">
-    ${user && html`<button class="quiet" onClick=${() => unlessUnsaved(logOut)}>
-      ${t('logout')} <bdi>${user}</bdi></button>`}
+    <${Account} />
     <button class="quiet" lang=${other} onClick=${() => language.set(other)}>
       ${{ en: 'English', pt: 'Português' }[other]}</button>
     <button class="quiet" onClick=${() => theme.set(dark ? 'light' : 'dark')}>
@@ -78,8 +76,8 @@ function App() {
     document.title = `${t(`nav.${name}`)} · Paxos`;
   }, [name, useStore(language)]);
   const old = useStore(staleReads) && ofStore || status !== 'live';
-  const isEditing = useStore(unsaved); // an expired login must not take the text away
-  const View = ofStore && needed && !isEditing ? LoginForm : views[name];
+  const isLocked = ofStore && needed;
+  const [isEditing, key] = [useStore(unsaved), useStore(viewKey)];
   return html`<header class="top">
       <a class="brand" href="#/cluster"><img src="static/icon.svg" alt="" width="22" height="22" />Paxos</a>
       <${Tabs} names=${tabs} current=${ofStore ? 'keys' : name} label=${t('nav')} />
@@ -87,11 +85,14 @@ function App() {
     </header>
     <main class="${old ? 'old' : ''} ${name === 'scenes' && item ? 'wide' : ''}">
       <${OldBanner} ofStore=${ofStore} />
+      <${LoginNotices} />
       ${ofStore && html`<header class="headline row">
         <h1>${t('nav.store')}</h1><${Tabs} names=${storeViews} current=${name} label=${t('nav.store')} />
       </header>`}
       ${nodes.length === 0 ? html`<p class="empty" role="status">${t('feed.connecting')}</p>`
-        : html`<${View} item=${item} query=${query} />`}
+        : html`${isLocked && html`<${LoginForm} />`}
+          ${(!isLocked || isEditing) &&
+            html`<${views[name]} key=${key} item=${item} query=${query} isHidden=${isLocked} />`}`}
     </main>
     <aside class="banners" aria-label=${t('banners')}><${FaultBanner} /></aside>
     <${Leaving} />`;
@@ -104,5 +105,5 @@ theme.subscribe(applyTheme);
 
 render(html`<${App} />`, document.body);
 keepFocus();
-identify();
+resumeLogin();
 connect();

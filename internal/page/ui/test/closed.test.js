@@ -1,5 +1,6 @@
 // A login at a closed cluster, on ten nodes or three machines.
 import assert from 'node:assert/strict';
+import { once } from 'node:events';
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { after, test } from 'node:test';
@@ -46,4 +47,15 @@ test('a closed cluster shows keys only between login and logout, and only the us
   await page.getByLabel('Password').waitFor();
   assert.doesNotMatch(await page.locator('main').innerText(), /pink/);
   assert.deepEqual(cluster.faults, []);
+});
+
+test('under paxosctl ui the page names the certificate\'s user, and offers no logout', async (t) => {
+  await cluster.ctl('put', 'motto', 'onward');
+  const ui = cluster.launch('ui', '--no-browser');
+  t.after(() => ui.kill());
+  const page = await cluster.open(`${String((await once(ui.stdout, 'data'))[0]).trim()}#/keys?key=motto`);
+  await page.locator('.value', { hasText: 'onward' }).waitFor();
+  await page.locator('.preferences', { hasText: 'root' }).waitFor();
+  assert.equal(await page.getByRole('button', { name: 'Log out' }).count(), 0);
+  assert.deepEqual(await inspect(page, 'certificate'), []);
 });

@@ -2,13 +2,35 @@
 import { remember, storage, Store } from './store.js';
 
 /** The API is one level above the page, wherever a proxy has put both. */
-const base = new URL('..', location.href);
+export const base = new URL('..', location.href);
 
-/** The token of the user's login. It lasts as long as the tab. */
-export const token = new Store(storage('sessionStorage')?.getItem('paxos-token') ?? '');
-token.subscribe((value) => remember('paxos-token', value, 'sessionStorage'));
+/**
+ * A token, with its user and the time at which it expires. mark is explained in login.js.
+ * @typedef {{token?: string, user?: string, expires?: string, mark?: string}} Grant
+ */
 
-/** Counts the answers with the status 401. */
+let reads = new AbortController();
+
+/**
+ * The credentials of all requests, which last as long as the tab. The signal aborts when the session is replaced.
+ * @type {Store<Grant & {signal: AbortSignal}>}
+ */
+export const session = new Store(
+  { ...JSON.parse(storage('sessionStorage')?.getItem('paxos-session') ?? '{}'), signal: reads.signal });
+
+/**
+ * Replaces the session, and aborts its reads, so that no late answer shows a value. A write goes on, because its
+ * outcome would otherwise be unknown. A scene's stream ends with its view. Only login.js calls this.
+ * @param {Grant} grant
+ */
+export function startSession(grant = {}) {
+  reads.abort();
+  reads = new AbortController();
+  remember('paxos-session', JSON.stringify(grant), 'sessionStorage');
+  session.set({ ...grant, signal: reads.signal });
+}
+
+/** Counts the answers with the status 401 to the present session. */
 export const refusals = new Store(0);
 
 /** Whether reads of the store take one learner's state, which needs no quorum and may be old. */
@@ -42,10 +64,13 @@ export class Problem extends Error {
  * @property {string} [method]
  * @property {unknown} [body]
  * @property {AbortSignal} [signal]
- * @property {string} [authorization]
+ * @property {string} [authorization] replaces the session's token
  * @property {string} [key] for idempotency
  * @property {boolean} [keepalive] lets the request outlive the page
  */
+
+/** @param {(AbortSignal | false | undefined)[]} signals */
+const anyOf = (...signals) => AbortSignal.any(signals.filter((signal) => signal instanceof AbortSignal));
 
 /**
  * @param {string} path without a leading slash
@@ -54,7 +79,8 @@ export class Problem extends Error {
 async function request(path, { method = 'GET', body, authorization, key, ...options }) {
   /** @type {Record<string, string>} */
   const headers = { Accept: 'application/json, application/problem+json', 'X-Requested-With': 'page' };
-  const credentials = authorization ?? (token.value && `Bearer ${token.value}`);
+  const asker = session.value;
+  const credentials = authorization ?? (asker.token && `Bearer ${asker.token}`);
   // Kubernetes' API server would consume the header Authorization.
   if (credentials) headers['Paxos-Authorization'] = credentials;
   if (key) headers['Idempotency-Key'] = key;
@@ -62,8 +88,9 @@ async function request(path, { method = 'GET', body, authorization, key, ...opti
     { ...options, method, headers, cache: 'no-store', body: JSON.stringify(body) })
     .catch(() => { throw new Problem(0, {}); });
   if (response.ok) return response;
-  if (response.status === 401 && !authorization && !path.startsWith('auth')) refusals.set(refusals.value + 1);
-  throw new Problem(response.status, await response.json().catch(() => ({})));
+  const problem = new Problem(response.status, await response.json().catch(() => ({})));
+  if (response.status === 401 && !authorization && asker === session.value) refusals.set(refusals.value + 1);
+  throw problem;
 }
 
 /**
@@ -73,7 +100,8 @@ async function request(path, { method = 'GET', body, authorization, key, ...opti
  * @returns {Promise<any>}
  */
 export async function call(path, options = {}) {
-  const signal = AbortSignal.any([AbortSignal.timeout(deadlineMillis), ...options.signal ? [options.signal] : []]);
+  const isRead = (options.method ?? 'GET') === 'GET';
+  const signal = anyOf(AbortSignal.timeout(deadlineMillis), options.signal, isRead && session.value.signal);
   const response = await request(path, { ...options, signal });
   return response.status === 204 ? null : response.json().catch(() => { throw new Problem(0, {}); });
 }

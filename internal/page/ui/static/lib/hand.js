@@ -55,9 +55,12 @@ const noteHold = (game, end) => (end ? remember(game, String(end)) : storage()?.
 export const isGameOn = () => Object.entries(storage() ?? {})
   .some(([name, end]) => name.startsWith(gamePrefix) && Number(end) > Date.now());
 
-/** Releases the proposers that answer. */
-export const releaseProposers = () => Promise.all(nodesOf('proposer').map(({ node, away }) =>
-  post(node, 'release', { keepalive: true }).catch((error) => (away ? null : Promise.reject(error)))));
+/**
+ * Releases the proposers that answer.
+ * @param {import('./api.js').Options} [options]
+ */
+export const releaseProposers = (options) => Promise.all(nodesOf('proposer').map(({ node, away }) =>
+  post(node, 'release', { keepalive: true, ...options }).catch((error) => (away ? null : Promise.reject(error)))));
 
 /**
  * Holds all proposers until release is called or the page is closed. held is the first move.

@@ -1,5 +1,5 @@
 // The values of votes, as a word and a colour. The client service hides those that the user may not read.
-import { call, sleep, token } from './api.js';
+import { call, session, sleep } from './api.js';
 import { compareBallots } from './ballot.js';
 import { hex, textOf } from './bytes.js';
 import { term } from './i18n.js';
@@ -19,7 +19,7 @@ const colourWords = [...tints.slice(0, 4), 'vermelho', 'azul', 'verde', 'amarelo
 
 /** The labels that the page has received, the newest last. */
 export const labels = new Store(/** @type {Label[]} */ ([]));
-token.subscribe(() => labels.set([]));
+session.subscribe(() => labels.set([]));
 
 /** @param {Label[]} added */
 export function remember(added) {
@@ -40,10 +40,10 @@ export async function fetchLabels(first, last) {
   fetching.query = `from=${first}&limit=${last - first + 1}`;
   if (fetching.busy) return;
   for (fetching.busy = true; fetching.query && !login.value.needed; await sleep(150)) {
-    const [query, asker] = [fetching.query, token.value];
+    const { query } = fetching;
     fetching.query = '';
     const answer = await call(`ui/api/values?${query}`).catch(() => null); // the votes stay unnamed
-    if (answer && asker === token.value) remember(answer.labels);
+    if (answer) remember(answer.labels);
   }
   fetching.busy = false;
 }

@@ -1,5 +1,5 @@
 // Hooks that load data, and load it again when it changes.
-import { sleep, staleReads, token, visible } from './api.js';
+import { Problem, session, sleep, staleReads, visible } from './api.js';
 import { cluster, nodesOf } from './feed.js';
 import { useEffect, useRef, useState } from './html.js';
 import { useStore } from './store.js';
@@ -29,7 +29,7 @@ export async function until(happened, millis) {
  */
 export function useLoad(load, inputs, again) {
   const [state, setState] = useState(/** @type {Loaded<T>} */ ({}));
-  const login = useStore(token);
+  const asker = useStore(session);
   useEffect(() => {
     const stop = new AbortController();
     const { signal } = stop;
@@ -50,7 +50,7 @@ export function useLoad(load, inputs, again) {
       }
     })();
     return () => stop.abort();
-  }, [...inputs, login]);
+  }, [...inputs, asker]);
   return state;
 }
 
@@ -79,6 +79,9 @@ export function useLive(load, inputs) {
 /** Returns the state of an action that the user starts, and a function that runs it. */
 export function useAction() {
   const [state, setState] = useState(/** @type {{busy?: boolean, error?: unknown}} */ ({}));
+  // A refusal says nothing about the next login, but a write may still take effect.
+  useEffect(() => session.subscribe(() =>
+    setState((last) => (last.error instanceof Problem && !last.error.unknownWrite ? {} : last))), []);
   /** @param {() => Promise<unknown>} action */
   const run = (action) => {
     setState({ busy: true });

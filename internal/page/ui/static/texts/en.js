@@ -66,6 +66,17 @@ export default {
   login: 'Log in',
   logout: 'Log out',
   'login.about': 'This store has users. Log in to see and change your keys.',
+  'login.as': 'Acting as',
+  'login.edit': 'Your unsaved text comes back when you log in.',
+  'login.editOwner': 'It is discarded if anybody but {user} logs in.',
+  'login.unconfirmed': 'You are logged in as {user}, but no quorum answers. Your rights may be out of date, and ' +
+    'current reads and writes fail until a quorum is back.',
+  'logout.ended': 'Your login has ended.',
+  'logout.pending': 'Waiting for the cluster to end your token…',
+  'logout.all': 'Your login has ended. The cluster had to end all other tokens of {user} too.',
+  'logout.valid': 'Your token is still valid until {time}.',
+  'logout.validAbout': 'The page has forgotten it, but the cluster has not confirmed the logout. To end the token ' +
+    'sooner, change the password of {user}.',
   'login.wrong': 'The name or the password is wrong.',
   'login.name': 'User',
   'login.password': 'Password',

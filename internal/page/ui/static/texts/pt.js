@@ -67,6 +67,17 @@ export default {
   login: 'Entrar',
   logout: 'Sair de',
   'login.about': 'Este cluster tem usuários. Entre para ver e alterar as suas chaves.',
+  'login.as': 'Agindo como',
+  'login.edit': 'O texto que você não salvou volta quando você entrar.',
+  'login.editOwner': 'Ele é descartado se entrar alguém que não seja {user}.',
+  'login.unconfirmed': 'Você entrou como {user}, mas nenhum quórum responde. Os seus direitos podem estar ' +
+    'desatualizados, e leituras atuais e escritas falham até que haja um quórum.',
+  'logout.ended': 'O seu login terminou.',
+  'logout.pending': 'Esperando o cluster encerrar o seu token…',
+  'logout.all': 'O seu login terminou. O cluster teve de encerrar também todos os outros tokens de {user}.',
+  'logout.valid': 'O seu token continua válido até {time}.',
+  'logout.validAbout': 'A página o esqueceu, mas o cluster não confirmou a saída. Para encerrar o token antes, ' +
+    'troque a senha de {user}.',
   'login.wrong': 'Usuário ou senha incorretos.',
   'login.name': 'Usuário',
   'login.password': 'Senha',

@@ -57,7 +57,7 @@ export function NewKey({ prefix, opened }) {
   const who = useStore(login);
   const [action, writes, onInput] = [useAction(), useWrites(), useUnsaved()];
   const [exists, setExists] = useState('');
-  if (!who.root && who.permissions.every((p) => p.access === 'read')) {
+  if (!useStore(unsaved) && !who.root && who.permissions.every((p) => p.access === 'read')) {
     return html`<p class="card empty">${t('key.pick')}</p>`;
   }
   /** @param {Record<string, string>} fields */

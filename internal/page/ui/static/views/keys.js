@@ -63,15 +63,15 @@ const Readable = ({ permissions }) =>
       </a></li>`;
   })}</ul>`;
 
-/** @param {{query: URLSearchParams}} props */
-export function KeysView({ query }) {
+/** @param {{query: URLSearchParams, isHidden: boolean}} props it is hidden while an edit waits for a new login */
+export function KeysView({ query, isHidden }) {
   const [prefix, start, search, key] = ['prefix', 'start', 'search', 'key'].map((name) => fromParameter(query, name));
   const { root, permissions } = useStore(login);
   const readable = permissions.filter((p) => p.access !== 'write');
   const limited = !root && prefix === '' && !readable.some((p) => p.prefix && !p.key && !p.key_base64);
   /** @param {Record<string, string>} fields */
   const find = (fields) => location.assign(address({ prefix: utf8(fields.prefix), search: utf8(fields.search) }));
-  return html`<div class="columns ${key ? 'detail-first' : ''}">
+  return html`<div class="columns ${key ? 'detail-first' : ''}" hidden=${isHidden}>
     <section class="card">
       <${Crumbs} prefix=${prefix} />
       <form class="row" key="${prefix} ${search}" onSubmit=${submitted(find)}>
