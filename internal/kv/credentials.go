@@ -74,7 +74,7 @@ const (
 )
 
 // EndToken ends a token of a user, or all of them if Token is zero. That user may send it too. It fails with
-// FailEndedTokens at MaxEndedTokens. Now lets it forget the tokens that have expired.
+// FailUsers at MaxEndedTokens. Now lets it forget the tokens that have expired.
 type EndToken struct {
 	User  string
 	Token TokenID
@@ -149,7 +149,7 @@ func (c EndToken) change(u usersDraft) *Failure {
 		return id == c.Token || id.Expires+clockMargin < c.Now
 	})
 	if len(next.endedTokens) >= MaxEndedTokens {
-		return failure(FailEndedTokens, "user %q has ended %d tokens that have not expired", c.User, MaxEndedTokens)
+		return failure(FailUsers, "user %q has ended %d tokens that have not expired", c.User, MaxEndedTokens)
 	}
 	at, _ := slices.BinarySearchFunc(next.endedTokens, c.Token, TokenID.compare)
 	next.endedTokens = slices.Insert(next.endedTokens, at, c.Token)

@@ -111,7 +111,7 @@ func TestEndedTokensAreBounded(t *testing.T) {
 	extra := fill()
 	end := endOf(extra)
 	end.Now = 2 * hour // another node's clock may be an hour behind
-	b.want(kv.FailEndedTokens, extra, end)
+	b.want(kv.FailUsers, extra, end)
 	b.want("", extra, kv.EndToken{User: "ann"})
 	b.wantValid(false, extra)
 	b.wantValid(true, b.login("ann", tokenNumber(0)))

@@ -288,9 +288,8 @@ const (
 	// FailLockedOut: afterwards nobody could log in as Root (KeepRootLogin).
 	FailLockedOut = "locked-out"
 	FailVersion   = "old-version"    // the cluster's version is too low
-	FailUsers     = "too-many-users" // or roles, or permissions of a role
+	FailUsers     = "too-many-users" // or roles, permissions of a role, or ended tokens of a user
 
-	FailEndedTokens  = "too-many-ended-tokens"
 	FailNotRevocable = "not-revocable"
 	FailTwoPasswords = "two-passwords" // the user's old password is still kept
 )

@@ -72,9 +72,8 @@ var hints = map[string]string{
 		"renew --help",
 	kv.FailTwoPasswords: "nothing was changed; wait until the old password ends, or end it now: set the password " +
 		"without keeping the old one",
-	kv.FailEndedTokens: nothingChanged,
-	kv.FailVersion:     "nothing was changed; paxosctl version says what is missing",
-	kv.FailUserExists:  nothingChanged, kv.FailNoUser: nothingChanged, kv.FailRoleExists: nothingChanged,
+	kv.FailVersion:    "nothing was changed; paxosctl version says what is missing",
+	kv.FailUserExists: nothingChanged, kv.FailNoUser: nothingChanged, kv.FailRoleExists: nothingChanged,
 	kv.FailNoRole: nothingChanged, kv.FailNotGranted: nothingChanged, kv.FailUsers: nothingChanged,
 	kv.FailNoKey: nothingChanged, kv.FailNotANumber: nothingChanged, kv.FailNotAList: nothingChanged,
 	kv.FailOverflow: nothingChanged,

@@ -10,6 +10,7 @@ import (
 	"testing"
 
 	"paxos/client"
+	"paxos/paxos"
 	"paxos/test/support/testutil"
 )
 
@@ -54,7 +55,9 @@ func runSteps(t *testing.T, address string, steps ...requestStep) {
 
 func TestUserLifecycle(t *testing.T) {
 	w := newTestCluster(t, "--request-timeout=10s")
-	w.raiseVersion(t)
+	for version := paxos.FirstVersion + 1; version <= paxos.Reads; version++ {
+		w.raiseVersionTo(t, version)
+	}
 	root, reader, writer := client.Basic("root", "secret"), client.Basic("reader", "read"),
 		client.Basic("writer", "write")
 	key, address := "mine", w.client.address

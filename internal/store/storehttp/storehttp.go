@@ -91,7 +91,6 @@ var statuses = map[serve.Code]int{
 	kv.FailRoleExists:      http.StatusConflict,
 	kv.FailNotRevocable:    http.StatusConflict,
 	kv.FailTwoPasswords:    http.StatusConflict,
-	kv.FailEndedTokens:     http.StatusConflict,
 	kv.FailLockedOut:       http.StatusConflict,
 	kv.FailRootNeeded:      http.StatusConflict,
 	kv.FailVersion:         http.StatusConflict,

@@ -139,7 +139,7 @@ func (s *Server) PostLogout(c *gin.Context) error {
 		call.Caller = call.Caller.As(login)
 	}
 	end := kv.EndToken{User: call.Caller.User, Token: call.Caller.Credential.Token, Now: store.Now()}
-	if _, err = s.submitChange(c, call, end); serve.CodeOf(err) == kv.FailEndedTokens {
+	if _, err = s.submitChange(c, call, end); serve.CodeOf(err) == kv.FailUsers {
 		end.Token = kv.TokenID{}
 		_, err = s.submitChange(c, call, end)
 	}
