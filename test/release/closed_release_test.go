@@ -11,6 +11,7 @@ import (
 	"paxos/client"
 	"paxos/internal/cluster/local"
 	"paxos/paxos"
+	"paxos/test/support/harness"
 	"paxos/test/support/outsider"
 	"paxos/test/support/testutil"
 )
@@ -54,7 +55,7 @@ func TestClosedClusterServesNoOutsiderDuringAnUpgrade(t *testing.T) {
 	asOperator(today, "version", "--raise")
 	m.AwaitVersion(paxos.Reads) // the newest version
 	o.TryAll()
-	if keys, err := m.Store().Count(t.Context(), client.Prefix("p")); keys.Count != 1 {
+	if keys, err := m.Store().Count(harness.Context(t), client.Prefix("p")); keys.Count != 1 {
 		t.Errorf("%d keys begin with p, want only private: %v", keys.Count, err)
 	}
 }
