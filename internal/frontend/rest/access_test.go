@@ -277,19 +277,3 @@ func TestALearnerLimitsWrongPasswords(t *testing.T) {
 	})
 	g.mustRequest(t, "GET /auth", "", "Authorization", client.Basic("root", password)) // through the client service
 }
-
-func TestCommandListDropsAnEndedLoginFromTheCache(t *testing.T) {
-	g := newAuthCluster(t)
-	const list = `{"commands":[{"value":"x"}]}`
-	g.mustRequest(t, "POST /kv", list)
-	// Change the password through another client service, so that the first one keeps its cached login.
-	elsewhere := store.New(g.client.server.Node, g.client.server.parts.Learners)
-	root := store.Call{Caller: store.Caller{Identity: kv.Identity{User: kv.Root}}}
-	_, err := elsewhere.Do(t.Context(), root, kv.ChangePassword{Name: kv.Root})
-	testutil.Must(t, err)
-	for _, want := range []string{"unauthenticated", `"sent"`} {
-		if got := g.mustRequest(t, "POST /kv", list); !strings.Contains(string(got), want) {
-			t.Errorf("want %s, got %s", want, got)
-		}
-	}
-}

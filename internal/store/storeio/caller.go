@@ -143,6 +143,11 @@ type StreamCaller struct {
 	refused     atomic.Bool
 }
 
+// NewStreamCaller returns the caller of a request that goes on to carry commands or reads.
+func NewStreamCaller(c *gin.Context) *StreamCaller {
+	return &StreamCaller{Origin: CallerOf(c), Credentials: CredentialsOf(c.Request)}
+}
+
 // Caller returns the stream's caller, with a login that is valid at now.
 func (s *StreamCaller) Caller(ctx context.Context, cache *logins.Cache, now time.Time) (store.Caller, error) {
 	if s.refused.CompareAndSwap(true, false) {
@@ -160,3 +165,12 @@ func (s *StreamCaller) Caller(ctx context.Context, cache *logins.Cache, now time
 
 // Refuse records that the store has refused the login before it expired.
 func (s *StreamCaller) Refuse() { s.refused.Store(true) }
+
+// RetryableLoginError is like the function of that name, for a command of the stream. The next command logs in again.
+func (s *StreamCaller) RetryableLoginError() error {
+	if s.Credentials == (store.Credentials{}) {
+		return nil
+	}
+	s.Refuse()
+	return store.LoginEnded()
+}

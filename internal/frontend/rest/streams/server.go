@@ -88,8 +88,7 @@ func (s *Server) Open(c *gin.Context) error {
 	early, _ := buffered.Reader.Peek(buffered.Reader.Buffered())
 	streamConn := NewConn(conn, io.MultiReader(bytes.NewReader(bytes.Clone(early)), conn))
 	if _, err = streamConn.Write([]byte(answer + "\r\n")); err == nil {
-		caller := storeio.StreamCaller{Origin: storeio.CallerOf(c), Credentials: storeio.CredentialsOf(c.Request)}
-		err = s.Serve(streamConn, &caller)
+		err = s.Serve(streamConn, storeio.NewStreamCaller(c))
 	}
 	_ = conn.Close()
 	s.endpoint.Log.WithField("peer", conn.RemoteAddr().String()).Debugf("a stream of %s ended: %v", s.Protocol, err)

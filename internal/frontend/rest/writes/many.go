@@ -2,6 +2,7 @@ package writes
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
@@ -100,14 +101,14 @@ type commandAnswer struct {
 	Hint    string                   `json:"hint,omitempty"`
 }
 
-// answer returns the outcome of a finished command. If the store has refused the caller's login, answer calls forget,
-// which drops that login from the cache.
-func (s *Server) answer(c *pendingCommand, forget func()) commandAnswer {
+// answer returns the outcome of a finished command. If the store has refused the caller's login, answer calls
+// retryable, which works like storeio.RetryableLoginError.
+func (s *Server) answer(c *pendingCommand, retryable func() error) commandAnswer {
 	a, err := s.successOf(c)
 	if err == nil {
 		return a
-	} else if store.IsUnauthenticated(err) {
-		forget()
+	} else if c.err == nil && store.IsUnauthenticated(err) {
+		err = cmp.Or(retryable(), err)
 	}
 	return commandAnswer{Problem: c.problem(err)}
 }
@@ -125,11 +126,6 @@ func (s *Server) successOf(c *pendingCommand) (commandAnswer, error) {
 		return commandAnswer{Written: s.deleteJSON(result), Hint: c.hint}, err
 	}
 	return commandAnswer{Written: s.writeJSON(c.write, result), Hint: c.hint}, err
-}
-
-// forgetOnce returns a function that drops the caller's cached login, on its first call only.
-func (s *Server) forgetOnce(caller store.Caller) func() {
-	return sync.OnceFunc(func() { s.Logins.ForgetCaller(caller) })
 }
 
 // postList submits a list of commands at once, and answers when all have finished. If any command is invalid, it
@@ -151,9 +147,10 @@ func (s *Server) postList(c *gin.Context, b []byte, call store.Call) error {
 	if !s.submitAll(c.Request.Context(), commands, call) {
 		return s.LoopError(context.DeadlineExceeded, paxos.KindPropose)
 	}
-	answers, forget := make([]commandAnswer, len(commands)), s.forgetOnce(call.Caller)
+	answers := make([]commandAnswer, len(commands))
+	retryable := sync.OnceValue(func() error { return storeio.RetryableLoginError(c) })
 	for i, command := range commands {
-		answers[i] = s.answer(command, forget)
+		answers[i] = s.answer(command, retryable)
 	}
 	return storeio.Reply(c, http.StatusOK, gin.H{"answers": answers})
 }

@@ -70,9 +70,8 @@ type pendingLine struct {
 // order. The number of unanswered lines is bounded, so reading stops if the sender does not read the answers.
 type ndjsonRequest struct {
 	server        *Server
-	caller        store.Caller
-	forgetLogin   func()        // drops the caller's cached login, once, if the store refuses that login
-	timeout       time.Duration // of each command
+	caller        *storeio.StreamCaller // the request may outlast its login
+	timeout       time.Duration         // of each command
 	control       *http.ResponseController
 	in            jsonlines.Reader
 	body          *budget.BodyReader // holds the line that is being read
@@ -103,10 +102,9 @@ func (s *Server) postLines(c *gin.Context, timeout time.Duration, imported bool)
 	body := &budget.BodyReader{Ticket: httpio.TicketOf(c), In: c.Request.Body}
 	results := s.store.NewResults(storeio.CallerOf(c))
 	defer results.Close()
-	r := &ndjsonRequest{body: body, server: s, caller: storeio.CallerOf(c), timeout: timeout, control: control,
+	r := &ndjsonRequest{body: body, server: s, caller: storeio.NewStreamCaller(c), timeout: timeout, control: control,
 		isImport:     imported,
 		results:      results,
-		forgetLogin:  s.forgetOnce(storeio.CallerOf(c)),
 		addValueHint: c.FullPath() == "/kv",
 		in: jsonlines.Reader{In: bufio.NewReaderSize(body, 16<<10),
 			MaxBytes: int(s.JSONBytes()),
@@ -218,7 +216,9 @@ func (r *ndjsonRequest) submitLine(text []byte) {
 
 // start submits the command of the current line.
 func (r *ndjsonRequest) start(c *pendingCommand) {
-	if err := r.server.Node.CheckToken(r.caller); err != nil { // the request may outlast its token
+	caller, err := r.caller.Caller(r.writerCtx, r.server.Logins, time.Now())
+	if err != nil {
+		r.server.store.AuditRefusal(caller, c.Body, err)
 		r.refuse(err, c.namedKey())
 		return
 	}
@@ -228,7 +228,7 @@ func (r *ndjsonRequest) start(c *pendingCommand) {
 	}
 	pending := pendingLine{c, c.Charge(), make(chan struct{})}
 	r.pendingCost.Add(pending.cost)
-	r.server.store.Start(r.writerCtx, &c.Pending, store.Call{Caller: r.caller, Timeout: r.timeout},
+	r.server.store.Start(r.writerCtx, &c.Pending, store.Call{Caller: caller, Timeout: r.timeout},
 		func() { close(pending.done) })
 	r.push(pending)
 }
@@ -306,7 +306,8 @@ func (r *ndjsonRequest) write(w gin.ResponseWriter) bool {
 				return false
 			}
 		}
-		line, _ := storehttp.CompactJSON(r.server.answer(pending.pendingCommand, r.forgetLogin)) // it always encodes
+		answer := r.server.answer(pending.pendingCommand, r.caller.RetryableLoginError)
+		line, _ := storehttp.CompactJSON(answer) // it always encodes
 		out.b = append(out.b, line...)
 		pending.DropResult()
 		r.pendingCost.Add(-pending.cost)

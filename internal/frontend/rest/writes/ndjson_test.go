@@ -12,6 +12,7 @@ import (
 	"paxos/client"
 	"paxos/internal/node/httpio"
 	"paxos/internal/store"
+	"paxos/internal/store/storeio"
 	"paxos/paxos"
 )
 
@@ -36,7 +37,7 @@ func TestNDJSONBoundsTheBytesInFlight(t *testing.T) {
 	s := newServer(t)
 	for size, want := range map[int]int{1: store.MaxChargePerRequest, 100 << 10: 11, 1 << 20: 1} {
 		r := &ndjsonRequest{server: s, timeout: time.Second, queue: make(chan pendingLine, store.MaxChargePerRequest),
-			writerCtx: t.Context()}
+			writerCtx: t.Context(), caller: &storeio.StreamCaller{}}
 		taken := 0
 		for ; !r.isFull(); taken++ { // nobody writes the answers
 			r.submitLine([]byte(`{"put":{"key":"a","value":"` + strings.Repeat("v", size) + `"}}`))

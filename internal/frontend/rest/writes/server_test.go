@@ -17,6 +17,7 @@ import (
 	"paxos/internal/kv"
 	"paxos/internal/node/httpio"
 	"paxos/internal/store"
+	"paxos/internal/store/logins"
 	"paxos/internal/store/storeio"
 	"paxos/internal/store/storetest"
 	"paxos/test/support/testutil"
@@ -25,11 +26,11 @@ import (
 // newServer makes a Server over a store in memory.
 func newServer(t testing.TB) *Server {
 	t.Helper()
-	s, _ := storetest.New(t)
+	s, reader := storetest.New(t)
 	log, err := logging.New(io.Discard, "error", "json", "client1")
 	testutil.Must(t, err)
 	base := &httpio.Endpoint{Node: s.Node.Node, Log: log, PartTimeout: httpio.PartTimeout}
-	return New(&storeio.Endpoint{Endpoint: base, Node: s.Node}, s)
+	return New(&storeio.Endpoint{Endpoint: base, Node: s.Node, Logins: logins.New(s.Node, reader)}, s)
 }
 
 type testResponse struct {

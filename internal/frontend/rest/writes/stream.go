@@ -1,6 +1,7 @@
 package writes
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"net/http"
@@ -216,10 +217,8 @@ func (c *streamedCommand) appendAnswer(out *streams.Output, now time.Time) {
 			Name: c.settled.Name, Result: o.Result})
 		return
 	}
-	caller := c.stream.stream.Caller
-	if c.refusal == nil && store.IsUnauthenticated(err) && caller.Credentials != (store.Credentials{}) {
-		caller.Refuse()
-		err = store.LoginEnded()
+	if c.refusal == nil && store.IsUnauthenticated(err) {
+		err = cmp.Or(c.stream.stream.Caller.RetryableLoginError(), err)
 	}
 	problem := storehttp.Problem(err)
 	s.streams.Route.Answered(problem.Status, now.Sub(c.begun), false)
