@@ -21,8 +21,8 @@ type Subscription struct {
 	store.Watch
 	Read          store.Read
 	ProgressEvery time.Duration // 0 stands for store.ProgressEvery
-	// Login identifies the caller again after its token has expired. If Login is nil, the watch ends then.
-	Login func(context.Context) (store.Caller, error)
+	// Login identifies the caller again after the store has refused its login. If Login is nil, the watch ends then.
+	Login func(ctx context.Context, refused store.Caller) (store.Caller, error)
 }
 
 // Stream is a subscription that has begun. It takes its events from the feed, the recent events that all of a user's
@@ -117,7 +117,7 @@ func (w *Stream) Follow(ctx context.Context, to store.WatchSink) error {
 		case store.IsCompacted(err) && w.Initial && !w.needsInitial:
 			w.needsInitial, err = true, nil
 		case store.IsUnauthenticated(err) && w.Login != nil && w.store.pause(ctx):
-			w.Read.Caller, err = w.Login(ctx)
+			w.Read.Caller, err = w.Login(ctx, w.Read.Caller)
 		}
 		if err == nil {
 			err = w.readStatus(ctx, w.laterRead(w.store.node.CutOffAfter()))

@@ -93,7 +93,9 @@ func TestStreamLogsInAgainWhenItsTokenExpires(t *testing.T) {
 	all := startStream(t, s, flat.Subscription{
 		Watch: store.Watch{Span: kv.Prefix("")},
 		Read:  store.Read{Caller: store.Caller{Token: "old"}},
-		Login: func(context.Context) (store.Caller, error) { return store.Caller{Token: "new"}, nil },
+		Login: func(context.Context, store.Caller) (store.Caller, error) {
+			return store.Caller{Token: "new"}, nil
+		},
 	})
 	mustDo(t, s, anonymous, putTxn("a", ""))
 	all.want(t, "a")

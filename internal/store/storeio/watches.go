@@ -37,8 +37,12 @@ const (
 // ServeWatch answers GET /watch, at a learner or a client service. It subscribes to feed if limit has room for another
 // watcher, and then streams server-sent events until the watch ends.
 func (e *Endpoint) ServeWatch(c *gin.Context, feed *flat.Store, limit *store.WatchLimit) (err error) {
-	sub := flat.Subscription{Login: func(ctx context.Context) (store.Caller, error) {
-		login, err := e.Logins.Login(ctx, CredentialsOf(c.Request))
+	sub := flat.Subscription{Login: func(ctx context.Context, refused store.Caller) (store.Caller, error) {
+		proof := CredentialsOf(c.Request)
+		if cached, _ := e.Logins.Known(proof); cached.Token == refused.Token { // or another watch has replaced it
+			e.Logins.Forget(proof)
+		}
+		login, err := e.Logins.Login(ctx, proof)
 		return origin(c.Request).As(login), err
 	}}
 	if sub.Watch, err = e.ParseWatch(c); err != nil {
