@@ -1,6 +1,7 @@
 package flat
 
 import (
+	"cmp"
 	"context"
 
 	"paxos/internal/base/budget"
@@ -146,7 +147,7 @@ func (s *WatchSet) Add(ctx context.Context, by store.Caller, watch Watch) (*Watc
 		a, err = s.store.Ask(ctx, by, Linearizable, q)
 	}
 	if err != nil {
-		return nil, 0, err
+		return nil, 0, cmp.Or(s.feedError(), err)
 	}
 	// All watchers of a set share the feed of one user. The same caller has another identity only if it has had to log
 	// in again.
@@ -171,6 +172,16 @@ func (s *WatchSet) contextUntilFeedEnds(ctx context.Context) (context.Context, c
 	ctx, cancel := context.WithCancel(ctx)
 	stop := context.AfterFunc(s.feed.ctx, cancel)
 	return ctx, func() { stop(); cancel() }
+}
+
+// feedError returns the error with which the set's feed has ended, or nil.
+func (s *WatchSet) feedError() error {
+	if s.feed == nil {
+		return nil
+	}
+	s.feed.mu.Lock()
+	defer s.feed.mu.Unlock()
+	return s.feed.err
 }
 
 // add begins a watch. a is a learner's answer to query.Status for the watch's span, which shows that the caller may
