@@ -38,7 +38,7 @@ part_quick() {
 }
 
 # Tests in simulated time cost a fifth less on one processor, where no goroutine wakes another thread.
-simulated='\./(test/cluster|replica.*)'
+simulated='\./(test/(cluster|rules)|replica.*)'
 # These take two seconds or more each, so only the gate runs them.
 dear='ReadsWithTheLeaderCutOff|LostValuesOfOneSlot|MachinesAreAddedReplaced|HintsOnMembers|RandomManualMessages|'\
 'LostValueIsHandedOverFromADirectory|HistorySearchWithAKnownCopy|CheckRemovesOnlyWhat|RandomKillsAndRestarts|'\

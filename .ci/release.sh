@@ -37,13 +37,13 @@ part tests
 part_tests() {
   reads_pages
   builds ./cmd/...
-  long_tests $(packages -v -e "$real" -e "$apart" -e "$readers" -e '\./test/cluster')
+  long_tests $(packages -v -e "$real" -e "$apart" -e "$readers" -e '\./test/(cluster|rules)')
 }
 
 part clusters
 part_clusters() {
   reads docs/guides/course.md
-  long_tests ./test/cluster
+  long_tests ./test/cluster ./test/rules
 }
 
 part lint
@@ -73,8 +73,8 @@ part_race() {
   local large='CrashDuringRecovery|Survives?Simulation|LargeValuesComeInPages|FitIntoEveryMessage|OverTheLimit|'
   large+='TheLargestValueIsLearned|TenThousand|ALearnerLimitsWrongPasswords|NeverRead|ReleaseMemoryWhenRead'
   prepare_race
-  tests -race -cpu 1 -tags $full -skip "$large" $(packages -v -e "$single" -e "$apart" -e '\./test/cluster' \
-    -e "$real" -e "$readers")
+  tests -race -cpu 1 -tags $full -skip "$large" $(packages -v -e "$single" -e "$apart" \
+    -e '\./test/(cluster|rules)' -e "$real" -e "$readers")
   tests -race -tags $release -run 'LittleActivity|MemoReturns|TableGivesEqual|EveryCrashStateIsRecovered|ViewIsReadable|'\
 'RestoreFromOneView|IdempotencyKeysAreIsolated|EveryTime|AreCompleteAndDeterministic|IsCompleteAndReproducible' ./internal/sim ./test/model ./test/crash ./internal/kv
   tests -C test/bench -race -cpu 1 ./load
@@ -243,7 +243,7 @@ further race-clusters
 part_race_clusters() {
   prepare_race
   reads docs/guides/course.md
-  tests -race -cpu 1 -tags $full ./test/cluster
+  tests -race -cpu 1 -tags $full ./test/cluster ./test/rules
 }
 
 further race-processes

@@ -78,7 +78,7 @@ var tiers = [][]string{
 		"test/release", "test/transcripts", "test/support/netns", "test/crash", "test/mutants", "test/chaos/lossfs"},
 	{"test/support/greedy"},
 	{"test/support/harness", "test/support/testcluster"},
-	{"test/chaos", "test/cluster"},
+	{"test/chaos", "test/cluster", "test/rules"},
 	{"test/integration", "test/scripts", "test/docs", "test/e2e", "test/kubernetes",
 		"test/browser", "test/replica"},
 	// Test tools that are run by hand: each is a main package for one of the packages above.
@@ -158,7 +158,7 @@ var libraryImporters = map[string][]string{
 	"github.com/aws/":       {"internal/disk/backups"},
 	"github.com/minio/":     {"internal/disk/backups", "test/support/seaweed"},
 	"go.etcd.io/": {"test/foreign", "internal/frontend/etcd", "test/etcd", "test/bench/peers/etcd",
-		"test/bench/sweep", "test/integration",
+		"test/bench/sweep", "test/integration", "test/rules",
 		"internal/disk/etcddb", "test/cluster", "test/support/greedy",
 		"test/support/outsider", "examples/jobs", "test/replica",
 		"test/bench/counter/replicas", "replica/replicatest"},

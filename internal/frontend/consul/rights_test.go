@@ -17,7 +17,7 @@ import (
 )
 
 // n.expect(status, text, method, path, body, header...) sends a request to a test node, and checks its status and that
-// the answer contains the text. A tree is all keys with one prefix.
+// the answer contains the text.
 
 // enableUsers creates the users root, ann, bob and reader. ann and bob may read and write below app/x, and reader may
 // only read there. It returns a function that returns the name and value of a user's Authorization header.
@@ -36,32 +36,6 @@ func (n *testNode) enableUsers() (authHeader func(user string) []string) {
 }
 
 func txnOf(verb, key string) string { return fmt.Sprintf(`[{"KV":{"Verb":%q,"Key":%q}}]`, verb, key) }
-
-func TestTreeAccessNeedsRightsToTheWholePrefix(t *testing.T) {
-	n := newNode(t)
-	n.put("app/x1", "v")
-	n.put("app/y", "hidden")
-	n.submit(kv.AddRole{Name: "edge"})
-	authHeader := n.enableUsers()
-	root := store.Caller{Identity: kv.Identity{User: kv.Root}}
-	for _, command := range []any{kv.GrantRole{User: "ann", Role: "edge"}, kv.GrantPermission{Role: "edge",
-		Permission: kv.Permission{Span: kv.Span{Key: "lib/", End: "lib/m"}, Access: kv.MayReadWrite}}} {
-		_, err := n.Store.Do(t.Context(), root, command)
-		n.must(err)
-	}
-	// The prefix app/ begins outside a permitted range, and the prefix lib/ begins inside one.
-	for _, tree := range []string{"app/", "lib/", ""} {
-		for _, request := range []string{"GET ?recurse", "GET ?keys", "GET ?recurse&index=1&wait=1ms",
-			"DELETE ?recurse"} {
-			method, query, _ := strings.Cut(request, " ")
-			n.expect(403, "Permission denied", method, "/v1/kv/"+tree+query, "", authHeader("ann")...)
-		}
-		for _, verb := range []string{"get-tree", "delete-tree"} {
-			n.expect(403, "Permission denied", "PUT", "/v1/txn", txnOf(verb, tree), authHeader("ann")...)
-		}
-	}
-	n.expect(200, "app/x1", "GET", "/v1/kv/app/x?recurse", "", authHeader("ann")...)
-}
 
 func TestWriteThatChangesNothingNeedsTheRightToWrite(t *testing.T) {
 	n := newNode(t)

@@ -14,9 +14,8 @@ import (
 	"google.golang.org/grpc/status"
 )
 
-// ann may read and write the keys from locks/ up to locks0. Each span is written as "KEY END", followed by "allowed" if
-// it is within her rights.
-func TestRightsEndAtRangeBounds(t *testing.T) {
+// ann may read and write the keys from locks/ up to locks0.
+func TestLeaseIsListedWithoutItsForeignKeys(t *testing.T) {
 	m := newMember(t)
 	leases, auth := pb.NewLeaseClient(m.conn), pb.NewAuthClient(m.conn)
 	lease := must(leases.LeaseGrant(m.ctx, &pb.LeaseGrantRequest{TTL: 600})).ID
@@ -24,33 +23,6 @@ func TestRightsEndAtRangeBounds(t *testing.T) {
 	enableUsers(m.ctx, auth)
 	token := must(auth.Authenticate(m.ctx, &pb.AuthenticateRequest{Name: "ann", Password: "secret"})).Token
 	ann := metadata.AppendToOutgoingContext(m.ctx, "token", token)
-	for _, span := range []string{"locks/ locks0 allowed", "locks/a locks1", "locks/ locks0\x00", "locks/a \x00",
-		"locks locks/b", "a z"} {
-		words := strings.Split(span, " ")
-		key, end, allowed := []byte(words[0]), []byte(words[1]), len(words) > 2
-		read, remove := &pb.RangeRequest{Key: key, RangeEnd: end}, &pb.DeleteRangeRequest{Key: key, RangeEnd: end}
-		removeOp := &pb.RequestOp{Request: &pb.RequestOp_RequestDeleteRange{RequestDeleteRange: remove}}
-		for call, err := range map[string]error{
-			"range":   errorOf(m.Range(ann, read)),
-			"count":   errorOf(m.Range(ann, &pb.RangeRequest{Key: key, RangeEnd: end, CountOnly: true})),
-			"stream":  errorOf(must(m.RangeStream(ann, read)).Recv()),
-			"delete":  errorOf(m.DeleteRange(ann, remove)),
-			"compare": errorOf(m.Txn(ann, &pb.TxnRequest{Compare: []*pb.Compare{{Key: key, RangeEnd: end}}})),
-			"else":    errorOf(m.Txn(ann, &pb.TxnRequest{Failure: []*pb.RequestOp{removeOp}})),
-			"beside a put": errorOf(m.Txn(ann,
-				&pb.TxnRequest{Success: []*pb.RequestOp{putOp("locks/a"), rangeOp(read)}})),
-		} {
-			if allowed && err != nil || !allowed && !errors.Is(err, rpctypes.ErrGRPCPermissionDenied) {
-				t.Errorf("%s of %q = %v, want allowed: %v", call, span, err, allowed)
-			}
-		}
-		for _, from := range []int64{0, 1} {
-			got := m.watch(ann).create(&pb.WatchCreateRequest{Key: key, RangeEnd: end, StartRevision: from})
-			if strings.Contains(got, "permission denied") == allowed {
-				t.Errorf("watch of %q from %d = %s, want allowed: %v", span, from, got, allowed)
-			}
-		}
-	}
 	if list := must(leases.LeaseLeases(ann, &pb.LeaseLeasesRequest{})).Leases; len(list) != 1 {
 		t.Errorf("leases = %v, want one: every user may list them", list)
 	}
