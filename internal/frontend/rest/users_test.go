@@ -88,7 +88,7 @@ func TestUserLifecycle(t *testing.T) {
 		requestStep{writer, "PUT /kv/a/1 Key: " + key, "y", 200, `"revision"`, `"version"`},
 		requestStep{writer, "PUT /kv/a/1 If-Match: \"1\"", "z", 403, "permission-denied", `"current"`},
 		requestStep{writer, "GET /outcome/" + key, "", 200, "applied", ""},
-		requestStep{reader, "GET /outcome/" + key, "", 403, "somebody else", ""},
+		requestStep{reader, "GET /outcome/" + key, "", 200, "not-seen", ""}, // each user has their own keys
 	)
 	runSteps(t, address, requestStep{loginForToken(t, w.client, reader), "GET /kv/a/1", "", 200, "y", ""},
 		requestStep{"Bearer paxos_none", "GET /kv/a/1", "", 401, "unauthenticated", ""})
