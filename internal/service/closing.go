@@ -38,7 +38,7 @@ func (n *storeNode) awaitUsers(ctx context.Context) {
 // confirmUsers asks a learner whether users are enabled, and reports whether they are now. In a cluster that was
 // created closed, it enables them.
 func (n *storeNode) confirmUsers(ctx context.Context) bool {
-	login, err := n.Learners.Login(ctx, store.Credentials{Certificate: kv.Root}, 0)
+	login, err := n.Learners.Login(ctx, store.Credentials{Certificate: kv.Root}, store.SharedToken)
 	if err != nil {
 		return false
 	}

@@ -44,6 +44,9 @@ type Login struct {
 
 	FromToken     bool // the caller has presented the token, and not a password or a certificate
 	IsOldPassword bool // the caller has presented a password that is kept only for a while
+	// Provisional marks a login from before paxos.CredentialsVersion. Its token does not name its certificate, and the
+	// learner may not have named the key.
+	Provisional bool
 }
 
 // Authority authenticates callers. A learner's Reader implements it; a client service asks a learner.
@@ -120,7 +123,7 @@ func (r *Reader) Login(ctx context.Context, c Credentials, ttl time.Duration) (L
 func (r *Reader) LoginAmong(ctx context.Context, users *kv.Users, c Credentials, ttl time.Duration) (Login, error) {
 	// A learner whose users may be out of date is "locked": it admits only operators (see rights.go).
 	if c == (Credentials{Certificate: kv.Root}) && r.isLockedWith(users) {
-		return Login{Identity: operator, Root: true, Token: operatorToken, Until: time.Now().Add(operatorTTL)}, nil
+		return operatorLogin(), nil
 	}
 	err := r.admit(users, kv.Identity{})
 	switch {
@@ -209,16 +212,19 @@ func (n *Node) CheckToken(by Caller) error {
 		return nil
 	}
 	expires := by.Credential.Token.Expires
-	if expires != 0 && expires < Now() || n.Tokens().Lacks(by.TokenKey) {
+	if expires != 0 && expires < Now() || n.keyIDs.Lacks(n.Tokens(), by.TokenKey) {
 		return errTokenLapsed()
 	}
 	return nil
 }
 
-// IsCurrent reports whether a cached login may be used at a time: it has not expired, and its token is still signed by
-// a key in use.
+// IsCurrent reports whether a cached login may be used at a time: it has not expired, its token is still signed by a
+// key in use, and a new login would not get a better one.
 func (n *Node) IsCurrent(l *Login, now time.Time) bool {
-	return now.Before(l.Until) && (l.Key == 0 || !n.Tokens().Lacks(l.Key))
+	if l.Provisional && n.Version() >= paxos.CredentialsVersion {
+		return false
+	}
+	return now.Before(l.Until) && (l.Key == 0 || !n.keyIDs.Lacks(n.Tokens(), l.Key))
 }
 
 // Now returns this node's time, for a command that carries it.

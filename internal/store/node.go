@@ -27,6 +27,8 @@ type Node struct {
 	// UsersSeen is set while the store seems to require logins. Callers without a login are then checked at a learner
 	// first, so that they cannot fill the log with commands that are refused.
 	UsersSeen atomic.Bool
+
+	keyIDs tokens.KeyIDs
 }
 
 // Limits returns the limits in the settings.

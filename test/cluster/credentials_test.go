@@ -59,6 +59,7 @@ func TestLogoutSaysWhetherTheTokenIsStillValid(t *testing.T) {
 		}
 		c.start("acceptor1", "acceptor2")
 		c.awaitCtl("auth status", exit.OK, "root") // paxosctl no longer uses the token
+		c.mustCtl("login app --password-file " + c.passwordFile("secret")) // must not discard the first token
 		c.mustCtl("logout")
 		c.wantPut(http.StatusUnauthorized, token)
 		c.wantPut(http.StatusOK, client.Basic("app", "secret"))

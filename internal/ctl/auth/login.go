@@ -59,7 +59,7 @@ addresses, or some of them, use the token until it expires, the password changes
 			if err != nil {
 				return err
 			}
-			list[p.TokenKey()] = p.SavedLogin(l)
+			list.Add(p, l)
 			if err := list.Save(); err != nil {
 				return fmt.Errorf("the token cannot be kept: %w", err)
 			}

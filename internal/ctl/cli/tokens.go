@@ -4,12 +4,14 @@ import (
 	"context"
 	"encoding/json"
 	"errors"
+	"fmt"
 	"io/fs"
 	"maps"
 	"os"
 	"path/filepath"
 	"slices"
 	"strings"
+	"time"
 
 	"paxos/client"
 	"paxos/internal/base/exit"
@@ -30,8 +32,20 @@ type SavedLogin struct {
 	Namespace   string          `json:"namespace,omitempty"` // "" unless the cluster is on Kubernetes
 }
 
-// SavedLogin returns a login at this cluster as it is saved.
-func (p *Cluster) SavedLogin(l client.Login) SavedLogin {
+// Add saves a login at a cluster. A token that it replaces stays valid, so it is kept for the next logout, until it
+// expires.
+func (t Tokens) Add(p *Cluster, l client.Login) {
+	key := p.TokenKey()
+	if old, found := t[key]; found {
+		replaced := p.savedLogin(old.Login)
+		replaced.IsLoggedOut = true
+		t[fmt.Sprintf("%s (login %d)", key, old.Expires.UnixMicro())] = replaced
+	}
+	t[key] = p.savedLogin(l)
+	maps.DeleteFunc(t, func(_ string, l SavedLogin) bool { return l.IsLoggedOut && time.Now().After(l.Expires) })
+}
+
+func (p *Cluster) savedLogin(l client.Login) SavedLogin {
 	if p.Kube != nil {
 		return SavedLogin{Login: l, Context: p.Kube.Context, Namespace: p.Kube.Namespace}
 	}

@@ -6,6 +6,7 @@
 package tokens
 
 import (
+	"bytes"
 	"crypto/hmac"
 	"crypto/sha256"
 	"encoding/base64"
@@ -13,6 +14,7 @@ import (
 	"errors"
 	"slices"
 	"strings"
+	"sync/atomic"
 	"time"
 
 	"paxos/internal/base/codec"
@@ -40,14 +42,31 @@ type Source struct {
 type KeyID uint64
 
 func (s Source) idOf(secret []byte) KeyID {
-	sum := sha256.Sum256(append(append(make([]byte, 0, 64), s.Cluster[:]...), secret...))
+	sum := sha256.Sum256(slices.Concat(s.Cluster[:], secret))
 	return KeyID(binary.BigEndian.Uint64(sum[:]) | 1)
 }
 
-// Lacks reports whether a key is known to be out of use: its secret has been removed, or the cluster is another one.
-func (s Source) Lacks(id KeyID) bool {
-	return id != 0 && !s.Cluster.IsZero() &&
-		!slices.ContainsFunc(s.Secrets, func(secret []byte) bool { return s.idOf(secret) == id })
+// KeyIDs caches the ids of a Source, because every command on a stream is checked against them. The zero value is
+// ready for concurrent use.
+type KeyIDs struct{ last atomic.Pointer[sourceIDs] }
+
+type sourceIDs struct {
+	Source
+	ids []KeyID
+}
+
+// Lacks reports whether a key is known to be out of use at s: its secret has been removed, or the cluster is another
+// one.
+func (k *KeyIDs) Lacks(s Source, id KeyID) bool {
+	last := k.last.Load()
+	if last == nil || last.Cluster != s.Cluster || !slices.EqualFunc(last.Secrets, s.Secrets, bytes.Equal) {
+		last = &sourceIDs{Source: s}
+		for _, secret := range s.Secrets {
+			last.ids = append(last.ids, s.idOf(secret))
+		}
+		k.last.Store(last)
+	}
+	return !s.Cluster.IsZero() && !slices.Contains(last.ids, id)
 }
 
 // Keys returns the keys that sign tokens. Users must be enabled.

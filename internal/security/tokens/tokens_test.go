@@ -25,6 +25,7 @@ func enabledUsers(t *testing.T) *kv.Users {
 func TestTokenNeedsTheClusterAndItsGossipKey(t *testing.T) {
 	users, a, b := enabledUsers(t), []byte("first key"), []byte("second key")
 	source := func(id byte, secrets ...[]byte) Source { return Source{paxos.ClusterID{id}, secrets} }
+	var ids KeyIDs
 	for name, tc := range map[string]struct {
 		signer, verifier Source
 		accepted         bool
@@ -42,7 +43,7 @@ func TestTokenNeedsTheClusterAndItsGossipKey(t *testing.T) {
 			if (err == nil && got == claims && key == signer) != tc.accepted {
 				t.Errorf("%s: Read = %v, %v; want accepted = %v", name, got, err, tc.accepted)
 			}
-			if tc.verifier.Lacks(signer) == tc.accepted {
+			if ids.Lacks(tc.verifier, signer) == tc.accepted {
 				t.Errorf("%s: Lacks disagrees with Read", name)
 			}
 		}

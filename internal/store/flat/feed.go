@@ -151,12 +151,18 @@ func (f *feed) unregister() {
 // run polls and applies the answers, until a poll fails or the feed is unused after one.
 func (f *feed) run() {
 	defer f.reserved.Release()
+	// Before this version, a token does not tell a learner its certificate, so a revocation would not end the feed.
+	isProvisional := func() bool { return f.store.node.Version() < paxos.CredentialsVersion }
+	needsNewToken := f.user.Credential.Certificate != kv.Fingerprint{} && isProvisional()
 	for limit := f.store.node.CutOffAfter(); !f.stopIfUnused(); {
 		a, wanted, err := f.poll(limit)
 		// If a watcher was added during the poll and needs more values, poll again, so that it need not read the
 		// history.
 		if err == nil && f.missesValues(a.Events, wanted) {
 			a, wanted, err = f.poll(limit)
+		}
+		if needsNewToken && !isProvisional() {
+			err = &serve.Error{Code: kv.FailUnauthenticated, Detail: "the cluster's version has risen during the watch"}
 		}
 		if err != nil {
 			f.fail(err)

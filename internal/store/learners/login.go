@@ -13,6 +13,7 @@ import (
 	"paxos/internal/security/tokens"
 	"paxos/internal/store"
 	"paxos/internal/store/storehttp"
+	"paxos/paxos"
 )
 
 // passwordTimeouts multiplies the timeout of a login by password, because hashing the password takes processor time.
@@ -33,6 +34,7 @@ func (c *Client) Login(ctx context.Context, proof store.Credentials, ttl time.Du
 		timeout = min(passwordTimeouts*timeout, serve.MaxTimeout)
 	}
 	var answer api.Login
+	version := c.Version() // the learner's is rarely lower
 	err := c.ask(ctx, askOptions{timeout: timeout}, func(at attempt) error {
 		response, err := c.fetchOne(ctx, at, r)
 		if err != nil {
@@ -51,6 +53,7 @@ func (c *Client) Login(ctx context.Context, proof store.Credentials, ttl time.Du
 		Key:           tokens.KeyID(answer.KeyID),
 		FromToken:     proof.Token != "",
 		IsOldPassword: answer.OldPassword,
+		Provisional:   version < paxos.CredentialsVersion,
 	}
 	if claims, err := tokens.Unverified(answer.Token); err == nil { // a locked learner answers without a real token
 		login.Credential = claims.Credential

@@ -4,7 +4,6 @@ import (
 	"context"
 	"crypto/rand"
 	"crypto/sha256"
-	"maps"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -16,7 +15,6 @@ import (
 	"paxos/internal/kv"
 	"paxos/internal/node/serve"
 	"paxos/internal/store"
-	"paxos/paxos"
 )
 
 const (
@@ -31,12 +29,6 @@ const (
 
 type digest [sha256.Size]byte
 
-// entry is a cached login.
-type entry struct {
-	store.Login
-	version paxos.Number // of the cluster; a token of a higher version names more of its credential
-}
-
 // Cache remembers logins. Its methods may be called concurrently.
 type Cache struct {
 	node      *store.Node
@@ -49,8 +41,8 @@ type Cache struct {
 	answeredChecks atomic.Uint64 // the number of checks that a learner has answered
 
 	mu            sync.RWMutex
-	known         map[digest]entry // includes logins that are no longer current, whose passwords were right
-	disabledUntil time.Time        // until then the store is assumed to need no users
+	known         map[digest]store.Login // includes logins that are no longer current, whose passwords were right
+	disabledUntil time.Time              // until then the store is assumed to need no users
 }
 
 // New makes an empty cache.
@@ -61,7 +53,7 @@ func New(n *store.Node, a store.Authority) *Cache {
 		salt:      rand.Text(),
 		limiter:   newLimiter(),
 		checking:  semaphore.NewWeighted(1),
-		known:     map[digest]entry{},
+		known:     map[digest]store.Login{},
 	}
 }
 
@@ -88,10 +80,10 @@ func (c *Cache) Known(proof store.Credentials) (login store.Login, known bool) {
 	key, now := c.digestOf(proof), time.Now()
 	c.mu.RLock()
 	defer c.mu.RUnlock()
-	if e, found := c.known[key]; found {
-		return e.Login, c.IsCurrent(&e.Login, now) && e.version == c.node.Version()
+	if login, found := c.known[key]; found {
+		return login, c.IsCurrent(&login, now)
 	}
-	return store.Login{}, now.Before(c.disabledUntil)
+	return store.Login{}, now.Before(c.disabledUntil) && !c.node.NeedsUsers()
 }
 
 // Login authenticates a caller, from the cache if it can.
@@ -210,7 +202,7 @@ func (c *Cache) remember(proof store.Credentials, login store.Login) {
 	if proof.Token == "" {
 		login.Until = login.Until.Add(-renewBefore)
 	}
-	c.known[key] = entry{login, c.node.Version()}
+	c.known[key] = login
 }
 
 // Forget makes the next call with these credentials ask the authority again. Call it when the store has refused their
@@ -223,33 +215,28 @@ func (c *Cache) Forget(proof store.Credentials) {
 	c.disabledUntil = time.Time{}
 }
 
-// ForgetUser drops the cached logins of a user, or of all users if name is "".
-func (c *Cache) ForgetUser(name string) {
-	c.forgetAll(func(login store.Login) bool { return name == "" || login.User == name })
-}
-
-// ForgetChanged drops the logins that a command of kv.Encode has changed.
+// ForgetChanged makes the logins that a command of kv.Encode has changed ask the authority again. They stay in the
+// cache, so that Refuses still knows which passwords were right.
 func (c *Cache) ForgetChanged(command any) {
+	var name string // "" for all users
 	switch command := command.(type) {
 	case kv.EnableUsers:
-		c.ForgetUser("")
 	case kv.AddUser:
-		c.ForgetUser(command.Name)
+		name = command.Name
 	case kv.ChangePassword:
-		c.ForgetUser(command.Name)
+		name = command.Name
 	case kv.EndToken:
-		c.ForgetUser(command.User)
+		name = command.User
+	default:
+		return
 	}
-}
-
-// ForgetCaller is like Forget, but finds the logins by the caller's identity. It scans all logins.
-func (c *Cache) ForgetCaller(by store.Caller) {
-	c.forgetAll(func(login store.Login) bool { return login.Identity == by.Identity })
-}
-
-func (c *Cache) forgetAll(matches func(store.Login) bool) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	maps.DeleteFunc(c.known, func(_ digest, e entry) bool { return matches(e.Login) })
+	for key, login := range c.known {
+		if name == "" || login.User == name {
+			login.Until = time.Time{}
+			c.known[key] = login
+		}
+	}
 	c.disabledUntil = time.Time{}
 }

@@ -14,7 +14,6 @@ import (
 	"paxos/internal/node/serve"
 	"paxos/internal/store"
 	"paxos/internal/store/storeconfig"
-	"paxos/paxos"
 	"paxos/test/support/testutil"
 )
 
@@ -47,7 +46,6 @@ func withCache(t *testing.T, test func(*testing.T, *Cache, *fakeAuthority)) {
 		test(t, New(&store.Node{
 			Node:     &serve.Node{Life: t.Context()},
 			Settings: &storeconfig.Settings{Settings: &config.Settings{}},
-			Version:  func() paxos.Number { return paxos.Reads },
 		}, a), a)
 	})
 }
@@ -110,6 +108,15 @@ func TestALoginIsRenewedWhileOthersGuess(t *testing.T) {
 		if a.calls.Load() != before+1 {
 			t.Error("a login whose token may end during the request was not renewed")
 		}
+	})
+}
+
+func TestLogoutDoesNotLockOutAPasswordWhileOthersGuess(t *testing.T) {
+	withCache(t, func(t *testing.T, c *Cache, _ *fakeAuthority) {
+		testutil.Must(t, tryLogin(c, "ann", rightPassword, hostA))
+		runThousandTimes(func(i int) { _ = tryLogin(c, "ann", "x", fmt.Sprint(i)) })
+		c.ForgetChanged(kv.EndToken{User: "ann"})
+		testutil.Must(t, tryLogin(c, "ann", rightPassword, hostA))
 	})
 }
 

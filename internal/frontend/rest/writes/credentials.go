@@ -40,15 +40,15 @@ func passwordHash(c *gin.Context) (string, error) {
 	return store.HashPassword(c.Request.Context(), request.Password)
 }
 
-// lacksRoot reports whether the caller is known to be a user without the role root. The state machine would refuse such
-// a caller too, but only after the costly hash of a password.
-func (s *Server) lacksRoot(c *gin.Context) bool {
-	token := storeio.CallerOf(c).Token
-	if token == "" {
-		return false
+// isRoot reports whether the caller may change all users. The state machine checks that too, but only after the costly
+// hash of a password.
+func (s *Server) isRoot(c *gin.Context) (bool, error) {
+	caller := storeio.CallerOf(c)
+	if caller.User == "" || caller.User == kv.Root {
+		return true, nil
 	}
-	login, _ := s.Logins.NewToken(c.Request.Context(), store.Credentials{Token: token}, store.SharedToken)
-	return login.User != "" && !login.Root
+	login, err := s.Logins.NewToken(c.Request.Context(), store.Credentials{Token: caller.Token}, store.SharedToken)
+	return login.User == "" || login.Root, err
 }
 
 // refuseChange audits a change that only root may make, and returns its refusal.
@@ -65,7 +65,9 @@ func (s *Server) PutUser(c *gin.Context) (err error) {
 	if user.Name, err = storeio.UserName(c, "name"); err != nil {
 		return err
 	}
-	if s.lacksRoot(c) {
+	if isRoot, err := s.isRoot(c); err != nil {
+		return err
+	} else if !isRoot {
 		return s.refuseChange(c, user)
 	}
 	if user.Hash, err = passwordHash(c); err != nil {
@@ -84,8 +86,11 @@ func (s *Server) PutPassword(c *gin.Context) (err error) {
 	if change.KeepOld, err = parseKeepOld(c); err != nil {
 		return err
 	}
+	isRoot, err := s.isRoot(c)
 	switch caller := storeio.CallerOf(c); {
-	case !s.lacksRoot(c):
+	case err != nil:
+		return err
+	case isRoot:
 	case caller.User != change.Name:
 		return s.refuseChange(c, change)
 	case !storeio.CredentialsOf(c.Request).HasPassword():
