@@ -46,8 +46,8 @@ func Certs(env *cli.Env) *cobra.Command {
 	return cli.Group(&cobra.Command{
 		Use: "certs", Short: "Makes the certificates of nodes, users and operators.",
 		Long: `In their directory, ca.crt is the authority, which everybody needs. ca.key signs, and must stay
-there. NAME.crt and NAME.key go to their owner. To revoke a certificate, replace the authority
-(renew --authority) and renew all the others.`,
+there. NAME.crt and NAME.key go to their owner. revoke ends a user's certificate. To end that of an
+operator or a node, replace the authority (renew --authority).`,
 		Example: `  paxosctl certs init
   paxosctl certs node proposer1 acceptor1 learner1 client1 --host paxos.example.org
   paxosctl certs operator alice
@@ -117,8 +117,8 @@ func (c *certsCmd) withHint(err error) error {
 			"nothing was changed; "+c.commandLine("renew", "--authority")+" replaces an authority",
 			"%w", err)
 	case errors.Is(err, certs.ErrExists):
-		return exit.Errorf(exit.Conflict, "nothing was changed; "+c.commandLine("renew")+" renews certificates", "%w",
-			err)
+		return exit.Errorf(exit.Conflict, "nothing was changed; "+c.commandLine("renew")+" renews certificates, and "+
+			"with --new-key replaces their keys too, as a new holder needs", "%w", err)
 	case errors.Is(err, certs.ErrNoLeaf):
 		return exit.Errorf(exit.Usage, c.commandLine("renew", "--authority")+" replaces it", "%w", err)
 	case errors.Is(err, certs.ErrNeeded):

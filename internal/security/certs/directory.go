@@ -124,7 +124,8 @@ func isKeyOf(key crypto.Signer, certificate *x509.Certificate) bool {
 	return ok && public.Equal(certificate.PublicKey)
 }
 
-// Issue creates a certificate with this name, and a key for it.
+// Issue creates a certificate with this name, and a new key for it. It replaces a key that is left from a deleted
+// certificate, because that key may be stolen or revoked.
 func (d Directory) Issue(name string, template *x509.Certificate, valid time.Duration) (*x509.Certificate, error) {
 	authority, _, err := d.Authorities()
 	if err == nil {
@@ -133,7 +134,7 @@ func (d Directory) Issue(name string, template *x509.Certificate, valid time.Dur
 	if err != nil {
 		return nil, err
 	}
-	key, err := loadOrCreateKey(d.Key(name))
+	key, err := createKey(d.Key(name))
 	if err != nil {
 		return nil, err
 	}

@@ -115,8 +115,8 @@ func TestCrashBetweenKeyAndCertificateIsRecovered(t *testing.T) {
 	d, issue := newTestDirectory(t, "paxos")
 	key := must(createKey(d.Key("alice")))
 	template, err := ForUser("alice")
-	if !isKeyOf(key, issue("alice", template, err)) {
-		t.Error("a new certificate is for another key than the one that was there")
+	if c := issue("alice", template, err); isKeyOf(key, c) || !isKeyOf(must(readKey(d.Key("alice"))), c) {
+		t.Error("a new certificate is for the key that was left, or does not match the key beside it")
 	}
 	key = must(createKey(d.Key("alice")))
 	if !isKeyOf(key, must(d.Renew(d.Certificate("alice"), day, false))) {
