@@ -120,7 +120,7 @@ requires() {
 @test "an overlay that closes a running cluster keeps it open, under its host names, until users are enabled" {
   local config=$WORLD/objects/ConfigMap-paxos-config
   sed -i 's/^  PAXOS_ACCEPTORS.*/&\n  PAXOS_INSECURE: "true"\n  PAXOS_HOSTS: "kv.example.com"/' "$WORLD/render.yaml"
-  deployed
+  "$DEPLOY"
   sed -i 's/INSECURE: "true"/INSECURE: "false"/; s/kv.example.com//' "$WORLD/render.yaml"
   run -0 "$DEPLOY"
   said 'keep PAXOS_INSECURE'
