@@ -65,7 +65,7 @@ sentence tls.sudden 'só TLS excluiria todos os usuários: implante antes com --
 sentence tls.older 'estes manifestos não conhecem TLS, e os nós o exigem: implante antes os atuais com --tls off'
 sentence tls.users 'sem TLS ninguém pode ser o operador, e root pode não ter senha: antes, paxosctl auth disable'
 sentence tls.nothing '--renew: um cluster sem TLS não tem certificados'
-sentence tls.open 'Os nós mantêm PAXOS_INSECURE até haver TLS e usuários. Execute scripts/run.sh e implante de novo.'
+sentence tls.open 'Os nós mantêm PAXOS_INSECURE até haver TLS e usuários. Rode scripts/run.sh e implante de novo.'
 sentence tls.stays.off 'Os nós falam sem TLS, como antes; --tls nodes faz a mudança.'
 sentence tls.stays.none 'Uma mudança de TLS ficou pela metade; --tls nodes ou --tls off a termina.'
 sentence tls.notlowered 'o cluster ainda exige mais TLS do que foi pedido; execute de novo: %s'

@@ -88,6 +88,7 @@ func TestChartKeepsTheModeAndTheHostNamesOfARelease(t *testing.T) {
 	plain := func(insecure, hosts string) installed {
 		return installed{settings: map[string]string{"PAXOS_INSECURE": insecure, "PAXOS_HOSTS": hosts}}
 	}
+	closed := installed{settings: withTLS("all", "false"), hasProgram: true, authorityMade: "15"}
 	for name, c := range map[string]struct {
 		release         installed
 		values          string
@@ -100,9 +101,9 @@ func TestChartKeepsTheModeAndTheHostNamesOfARelease(t *testing.T) {
 		"older, moving to TLS": {plain("", ""), "tls.enabled=true,tls.require=none", "true", "*"},
 		"older, with TLS":      {installed{settings: withTLS("all", ""), authorityMade: "15"}, "", "true", "*"},
 		"older, moved to TLS":  {installed{withTLS("all", ""), true, "20", false}, "", "true", "*"},
-		"closed":               {installed{withTLS("all", "false"), true, "15", false}, "", "false", ""},
+		"closed":               {closed, "", "false", ""},
 		"closed, reinstalled":  {installed{withTLS("all", ""), true, "10", false}, "", "false", ""},
-		"closed, to be opened": {installed{withTLS("all", "false"), true, "15", false}, "users.enabled=false", "true", ""},
+		"closed, to be opened": {closed, "users.enabled=false", "true", ""},
 
 		"uninstalled, plain":    {installed{}, "", "true", ""},
 		"uninstalled, closed":   {installed{hasProgram: true, authorityMade: "10"}, "", "false", ""},
