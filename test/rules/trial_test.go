@@ -9,6 +9,7 @@ import (
 	"path/filepath"
 	"slices"
 	"testing"
+	"time"
 
 	"paxos/client"
 	"paxos/paxos"
@@ -109,6 +110,9 @@ func (s *site) tryOnEveryWay(r rule) {
 		t.addUser()
 		r.try(t)
 		cancel()
+		if r.hashes {
+			s.Sleep(3 * time.Second) // or the refused passwords of all ways add up to the node's limit
+		}
 		if t.departed {
 			delete(unneeded, w.name)
 		}
