@@ -2798,9 +2798,9 @@ components:
         certificate_ends: {type: string, format: date-time}
         tls_require: {type: string, description: "this node's --tls-require"}
         tls_enforced: {type: string, description: "the cluster's requirement, which may be stricter"}
-        access: {type: string, enum: [users, certificates, loopback, insecure, exposed], description: "what the node's settings make of a new cluster"}
+        access: {type: string, enum: [users, certificates, loopback, insecure], description: "what the node's settings rely on to keep other hosts out"}
         plain_gossip: {type: boolean, description: whether the node accepts gossip without a key}
-        users: {type: string, enum: [enabled, disabled, pending], description: "at a learner; while they are pending, it serves only operators"}
+        users: {type: string, enum: [enabled, disabled, pending, missing], description: "at a learner, and if missing also at a client service; while they are pending or missing, it serves only operators"}
         revision: {$ref: '#/components/schemas/Number'}
         needs_certificate: {type: boolean, description: whether keys are refused to callers without a certificate}
         limits: {$ref: '#/components/schemas/Limits'}
