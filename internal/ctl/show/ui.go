@@ -20,8 +20,8 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"paxos/client"
 	"paxos/internal/base/exit"
+	"paxos/internal/base/silence"
 	"paxos/internal/base/sleep"
 	"paxos/internal/ctl/cli"
 )
@@ -94,14 +94,14 @@ func followServices(ctx context.Context, env *cli.Env, p *cli.Cluster, current *
 }
 
 // findService returns the URL of the first client service that answers.
-func findService(ctx context.Context, p *cli.Cluster, addresses []string) (service *url.URL, err error) {
+func findService(ctx context.Context, p *cli.Cluster, addresses []string) (service *url.URL, failure error) {
 	for _, address := range addresses {
 		callCtx, cancel := context.WithTimeout(ctx, p.AnswerTimeout())
-		var h client.Health
-		h, err = p.Health(callCtx, address)
+		h, err := p.Health(callCtx, address)
 		cancel()
 		switch {
 		case err != nil:
+			failure = silence.Pick(err, failure)
 		case h.Custom:
 			return nil, exit.Usagef("%s replicates a program's own state machine, and has no web page", h.Node)
 		case strings.Contains(address, "://"):
@@ -112,7 +112,7 @@ func findService(ctx context.Context, p *cli.Cluster, addresses []string) (servi
 			return url.Parse("http://" + address)
 		}
 	}
-	return nil, err
+	return nil, failure
 }
 
 // forward serves a client service below a random path on loopback until ctx ends. The path keeps other users of this
