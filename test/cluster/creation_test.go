@@ -144,3 +144,15 @@ func TestClusterStartsThoughNodesDieJustAfterInit(t *testing.T) {
 		c.must(<-startFirstWrite(c))
 	})
 }
+
+// paxosctl init asks the acceptors that gossip has found so far, which may lack the first one.
+func TestInitWithTLSWorksAtAnyAcceptor(t *testing.T) {
+	t.Parallel()
+	o := testcluster.Options{Machines: 3, TLS: true, GossipKey: true, Stopped: true}
+	testcluster.Run(t, o, func(_ *testing.T, c *testcluster.Cluster) {
+		c.Start()
+		c.Await("init at the last acceptor", func() error {
+			return c.Host("m3").Do(paxos.AcceptorRole, "POST /init", "").Want(http.StatusOK, `"done"`)
+		})
+	})
+}
