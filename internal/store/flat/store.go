@@ -296,7 +296,7 @@ func (s *Store) IsFull() bool { return time.Since(time.Unix(0, s.fullAt.Load()))
 // ClearFull makes IsFull false until the next such refusal.
 func (s *Store) ClearFull() { s.fullAt.Store(0) }
 
-// Call runs one operation as the user whom its credentials prove. If the store refuses a cached login, nothing has
+// Call runs one operation as the user whom its credentials prove. If the store refuses the login, nothing has
 // changed, so the call logs in again and repeats the operation once:
 //
 //	call := s.NewCall(origin, proof)
@@ -309,10 +309,9 @@ type Call struct {
 	Err   error // of the last attempt, or of the login
 
 	store *Store
-	// origin is the caller before it is identified. begun is set by the first Next, and loggedIn once the call has
-	// logged in instead of using the cache.
+	// origin is the caller before it is identified. begun is set by the first Next, and repeated by the second.
 	origin          store.Caller
-	begun, loggedIn bool
+	begun, repeated bool
 }
 
 // NewCall returns a call before its first attempt.
@@ -331,7 +330,7 @@ func (c *Call) Next(ctx context.Context) bool {
 }
 
 // next implements Next. The first attempt uses a cached login if there is one, and otherwise logs in. A second attempt
-// follows only if the store has refused a cached login.
+// follows only if the store has refused that login. Even a new one may have ended while the operation waited.
 func (c *Call) next(ctx context.Context) bool {
 	s := c.store
 	if !c.begun {
@@ -340,12 +339,12 @@ func (c *Call) next(ctx context.Context) bool {
 			c.By = c.origin.As(login)
 			return true
 		}
-	} else if c.loggedIn || c.Err == nil || !store.IsUnauthenticated(c.Err) {
+	} else if c.repeated || c.Err == nil || !store.IsUnauthenticated(c.Err) {
 		return false
 	} else {
+		c.repeated = true
 		s.Logins.Forget(c.Proof)
 	}
-	c.loggedIn = true
 	defer budget.TimingOf(ctx).Begin().End(timing.Learner)
 	c.Err = s.retry(ctx, isTemporary, func(time.Duration) error {
 		login, err := s.Logins.Login(ctx, c.Proof)
