@@ -58,7 +58,7 @@ func TestLogoutSaysWhetherTheTokenIsStillValid(t *testing.T) {
 			c.t.Errorf("a logout without a quorum exits with %d:\n%s", code, out)
 		}
 		c.start("acceptor1", "acceptor2")
-		c.awaitCtl("auth status", exit.OK, "root") // paxosctl no longer uses the token
+		c.awaitCtl("auth status", exit.OK, "root")                         // paxosctl no longer uses the token
 		c.mustCtl("login app --password-file " + c.passwordFile("secret")) // must not discard the first token
 		c.mustCtl("logout")
 		c.wantPut(http.StatusUnauthorized, token)
