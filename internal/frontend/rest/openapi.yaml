@@ -2446,7 +2446,7 @@ components:
     max_age: {name: max_age, in: query, schema: {type: string}, description: "with consistency=bounded: how old the state may be, such as 500ms"}
     session_token: {name: session_token, in: query, schema: {type: string}, description: "with consistency=session: what the reader has seen; also as the header Paxos-Session-Token"}
     prefix: {name: prefix, in: query, allowEmptyValue: true, schema: {type: boolean}, description: "all keys that begin with the key"}
-    all: {name: all, in: query, allowEmptyValue: true, schema: {type: boolean}, description: "with an empty prefix: yes, all keys"}
+    all: {name: all, in: query, allowEmptyValue: true, schema: {type: boolean}, description: "confirms an empty prefix or start of a range"}
     import: {name: import, in: query, allowEmptyValue: true, schema: {type: boolean}, description: "each line is a key as a read gives it, {\"key\":…,\"value\":…}, and is put"}
     watch_prefix: {name: prefix, in: query, schema: {type: string}, description: "all keys that begin with this; empty for all keys"}
     start: {name: start, in: query, schema: {type: string}, description: "the first key, in place of a key in the path"}
@@ -2742,6 +2742,7 @@ components:
         end: {type: string}
         end_base64: {type: string, contentEncoding: base64, description: in place of end if that is not UTF-8}
         prev: {type: boolean}
+        all: {type: boolean, description: confirms an empty prefix or start of a range}
     Event:
       type: object
       properties:
