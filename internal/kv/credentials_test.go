@@ -89,11 +89,11 @@ func endOf(id kv.Identity) kv.EndToken { return kv.EndToken{User: id.User, Token
 
 func TestEndTokenEndsOnlyThatToken(t *testing.T) {
 	b := newCredentialsBed(t, paxos.CredentialsVersion)
-	first, second, password := b.login("ann", tokenNumber(2)), b.login("ann", tokenNumber(1)), b.login("ann", kv.Credential{})
+	first, second := b.login("ann", tokenNumber(2)), b.login("ann", tokenNumber(1))
 	b.want(kv.FailDenied, b.login("bob", kv.Credential{}), endOf(first))
 	b.want("", first, endOf(first))
 	b.wantValid(false, first)
-	b.wantValid(true, second, password)
+	b.wantValid(true, second, b.login("ann", kv.Credential{}))
 	b.want("", second, endOf(second))
 	b.wantValid(false, first, second)
 }
@@ -194,9 +194,9 @@ func TestOldPasswordEndsWhenItIsDue(t *testing.T) {
 
 func TestUserChangesOwnPasswordOnlyWithTheCurrentOne(t *testing.T) {
 	b := newCredentialsBed(t, paxos.CredentialsVersion)
-	ann := b.login("ann", kv.Credential{})
+	ann, bob := b.login("ann", kv.Credential{}), b.login("bob", kv.Credential{})
 	b.want(kv.FailDenied, ann, kv.ChangePassword{Name: "ann", Hash: "x"})
-	b.want(kv.FailDenied, ann, kv.ChangePassword{Name: "bob", Hash: "x", Proof: b.login("bob", kv.Credential{}).Generation})
+	b.want(kv.FailDenied, ann, kv.ChangePassword{Name: "bob", Hash: "x", Proof: bob.Generation})
 	b.want("", ann, kv.KeepRootLogin(kv.ChangePassword{Name: "ann", Hash: "x", KeepOld: hour, Proof: ann.Generation}))
 	b.want(kv.FailDenied, ann, kv.ChangePassword{Name: "ann", Hash: "y", Proof: ann.Generation})
 }

@@ -16,7 +16,8 @@ func sampleBodies() [][]byte {
 		kv.Expire{ID: 9, Renewal: 10, Due: 1100}, kv.Compact{Revision: 12, Automatic: true},
 		kv.Acquire{Queue: kv.Elections, Name: "n", Lease: 13, TTL: 1400, Value: "v"},
 		kv.Bundle{{Key: "call-1", Body: kv.EncodePut("a", []byte("1"))}, {Key: "k", Body: kv.EncodePut("b", nil)}, {Key: "call-1", Body: kv.EncodePut("a", []byte("2"))}},
-		kv.Release{Queue: kv.Locks, Name: "n", Token: 15}, kv.Proclaim{Queue: kv.Elections, Name: "n", Token: 16, Value: "w"},
+		kv.Release{Queue: kv.Locks, Name: "n", Token: 15},
+		kv.Proclaim{Queue: kv.Elections, Name: "n", Token: 16, Value: "w"},
 		kv.EndToken{User: "u", Token: kv.TokenID{Expires: 17, Nonce: 18}, Now: 19}, kv.DeleteUser{Name: "u", Now: 20},
 		kv.RevokeCertificate{User: "u", Key: kv.Fingerprint{21}, Now: 22},
 		kv.KeepRootLogin(kv.ChangePassword{Name: "u", Hash: "h", KeepOld: 23, Proof: 24})} {

@@ -100,7 +100,8 @@ func (c ChangePassword) change(u usersDraft) *Failure {
 		return noUser(c.Name)
 	}
 	if c.Proof != 0 && c.Proof != entry.generation {
-		return failure(FailDenied, "user %q has given the old password, and only the current one can set another", c.Name)
+		return failure(FailDenied, "user %q has given the old password, and only the current one can set another",
+			c.Name)
 	}
 	next := *entry
 	next.hash = c.Hash

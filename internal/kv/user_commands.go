@@ -30,8 +30,8 @@ type ChangePassword struct {
 	Name, Hash string
 	// KeepOld is how long the present password and the present logins stay valid.
 	KeepOld paxos.LogTime
-	// Proof lets the user send the command without the role Root. It is the generation of the password that the user has
-	// given, which must be the current one.
+	// Proof lets the user send the command without the role Root. It is the generation of the password that the user
+	// has given, which must be the current one.
 	Proof uint64
 }
 

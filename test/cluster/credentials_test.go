@@ -76,7 +76,8 @@ func TestLogoutOfASharedTokenEndsAllTokensOfItsUser(t *testing.T) {
 			Decode(&shared))
 		password := "Authorization: " + client.Basic("app", "secret")
 		c.must(c.host("m1").Do(paxos.ClientRole, "POST /auth/login", "", password).Decode(&own))
-		c.must(c.host("m2").Do(paxos.ClientRole, "POST /auth/logout", "", password).Want(http.StatusBadRequest, "token"))
+		c.must(c.host("m2").Do(paxos.ClientRole, "POST /auth/logout", "", password).
+			Want(http.StatusBadRequest, "token"))
 		c.must(c.host("m2").Do(paxos.ClientRole, "POST /auth/logout", "", "Authorization: "+shared.Token).
 			Want(http.StatusOK, `"all":true`))
 		c.wantPut(http.StatusUnauthorized, client.Bearer(shared.Token))

@@ -89,9 +89,9 @@ func TestNodeRefusesAClusterWithTooLowAVersion(t *testing.T) {
 }
 
 // TestNodeKeepsRunningBesideALearnerThatReportsAnOldVersion starts today's nodes (newcomers) beside the only running
-// learner (survivor) of a cluster whose version was raised. That learner is of the last release, and reports the version
-// of its snapshot, which is from before the raise. Today's nodes cannot know the real version: their only directory is
-// a learner's from before the raise. They must not exit.
+// learner (survivor) of a cluster whose version was raised. That learner is of the last release, and reports the
+// version of its snapshot, which is from before the raise. Today's nodes cannot know the real version: their only
+// directory is a learner's from before the raise. They must not exit.
 func TestNodeKeepsRunningBesideALearnerThatReportsAnOldVersion(t *testing.T) {
 	t.Parallel()
 	for _, layout := range testutil.Size([]string{"machines"}, []string{"machines", "nodes"}) {

@@ -118,9 +118,8 @@ func ReadTokens() (Tokens, error) {
 		err = json.Unmarshal(text, &list)
 	}
 	if err != nil {
-		return nil,
-			exit.Errorf(exit.Usage, "paxosctl logout --forget removes it", "the file of tokens %s cannot be read: %w", path,
-				err)
+		return nil, exit.Errorf(exit.Usage, "paxosctl logout --forget removes it",
+			"the file of tokens %s cannot be read: %w", path, err)
 	}
 	return list, nil
 }

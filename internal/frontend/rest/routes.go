@@ -97,7 +97,8 @@ func storeRoutes(g routes.Groups, w *writes.Server, reads *relay.Relay, getRespo
 	g.User.DELETE("/election/:name", w.DeleteQueue(kv.Elections), "token", "timeout")
 	g.User.PUT("/election/:name", w.PutElection, "token", "timeout")
 
-	// The state machine lets only root change quotas, users and roles. Any user may log out, and set their own password.
+	// The state machine lets only root change quotas, users and roles. Any user may log out, and set their own
+	// password.
 	g.User.PUT("/quotas/*key", w.PutQuota, "timeout")
 	g.User.DELETE("/quotas/*key", w.DeleteQuota, "timeout")
 	g.User.POST("/auth/logout", w.PostLogout, "timeout")

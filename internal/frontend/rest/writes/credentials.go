@@ -115,8 +115,8 @@ func parseKeepOld(c *gin.Context) (paxos.LogTime, error) {
 	}
 	keep, err := time.ParseDuration(text)
 	if err != nil || keep < time.Second || keep > limit {
-		return 0, httpio.BadRequest(fmt.Errorf("parameter keep_old: %.40q is not a duration from 1s to %v", text, limit),
-			"for example 24h")
+		return 0, httpio.BadRequest(
+			fmt.Errorf("parameter keep_old: %.40q is not a duration from 1s to %v", text, limit), "for example 24h")
 	}
 	return paxos.LogTime(keep.Milliseconds()), nil
 }
