@@ -122,3 +122,16 @@ func TestCertificatesAsJSON(t *testing.T) {
 		t.Error(diff)
 	}
 }
+
+func TestCertsRenewKeepsAUsersReplacedCertificateForItsRevocation(t *testing.T) {
+	t.Chdir(t.TempDir())
+	run(t.Context(), nil, "certs", "init")
+	run(t.Context(), nil, "certs", "user", "ann")
+	old, _ := os.ReadFile("certs/user.ann.crt")
+	got := run(t.Context(), nil, "certs", "renew", "--new-key")
+	_, rest, _ := strings.Cut(got.stderr, "paxosctl certs revoke ")
+	file, _, _ := strings.Cut(rest, "\n")
+	if kept, err := os.ReadFile(file); err != nil || string(kept) != string(old) {
+		t.Errorf("the old certificate is not kept (%v): %v", err, got)
+	}
+}

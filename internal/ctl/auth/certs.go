@@ -117,15 +117,18 @@ func (c *certsCmd) withHint(err error) error {
 			"nothing was changed; "+c.commandLine("renew", "--authority")+" replaces an authority",
 			"%w", err)
 	case errors.Is(err, certs.ErrExists):
-		return exit.Errorf(exit.Conflict, "nothing was changed; "+c.commandLine("renew")+" renews certificates, and "+
-			"with --new-key replaces their keys too, as a new holder needs", "%w", err)
+		return exit.Errorf(exit.Conflict, "nothing was changed; "+c.commandLine("renew")+" renews certificates; for a "+
+			"new holder, run "+c.commandLine("renew", "--new-key", "FILE"), "%w", err)
 	case errors.Is(err, certs.ErrNoLeaf):
 		return exit.Errorf(exit.Usage, c.commandLine("renew", "--authority")+" replaces it", "%w", err)
 	case errors.Is(err, certs.ErrNeeded):
 		return exit.Errorf(exit.Conflict, "nothing was changed; first "+c.commandLine("renew"), "%w", err)
 	case errors.Is(err, certs.ErrKeyElsewhere):
 		return exit.Errorf(exit.Conflict, c.keyElsewhereHint(), "%w", err)
-	case errors.Is(err, certs.ErrForeign), errors.Is(err, certs.ErrNotPEM):
+	case errors.Is(err, certs.ErrNotPEM):
+		return exit.Errorf(exit.Usage, "put back a good copy of that file, or move it out of "+human.Cell(c.dir),
+			"%w", err)
+	case errors.Is(err, certs.ErrForeign):
 		return exit.Errorf(exit.Usage, c.commandLine("show")+" lists the certificates", "%w", err)
 	}
 	return err

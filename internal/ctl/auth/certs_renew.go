@@ -1,13 +1,16 @@
 package auth
 
 import (
+	"encoding/pem"
 	"errors"
+	"fmt"
 	"time"
 
 	"github.com/spf13/cobra"
 
 	"paxos/internal/base/exit"
 	"paxos/internal/base/human"
+	"paxos/internal/base/newfile"
 	"paxos/internal/ctl/cli"
 	"paxos/internal/security/certs"
 )
@@ -114,7 +117,7 @@ func (r *renewCmd) renew(files []string, valid time.Duration) error {
 	}
 	var renewed, keyless []string
 	for _, file := range files {
-		switch _, err := r.directory().Renew(file, valid, r.newKey); {
+		switch err := r.renewFile(file, valid); {
 		case err == nil:
 			renewed = append(renewed, file)
 		case all && errors.Is(err, certs.ErrForeign):
@@ -140,9 +143,31 @@ func (r *renewCmd) renew(files []string, valid time.Duration) error {
 		r.Warn("\n"+notSigned+"\n%s", listFiles(keyless), r.keyElsewhereHint())
 	}
 	next := "give the files to their owners"
-	if len(trusted) > 1 {
+	if len(keyless) > 0 {
+		next = "give each certificate and its key to their owner, and renew or delete those that were not signed"
+	} else if len(trusted) > 1 {
 		next = "give each certificate and its key to their owner, and then " + r.commandLine("renew", "--forget")
 	}
 	r.Note("\nNext: %s", next)
 	return nil
+}
+
+// renewFile renews one certificate. If --new-key replaces a user's key, the old key stays valid, so renewFile keeps a
+// copy of the old certificate, by which it can be revoked.
+func (r *renewCmd) renewFile(file string, valid time.Duration) error {
+	old, err := certs.Read(file)
+	if err == nil {
+		_, err = r.directory().Renew(file, valid, r.newKey)
+	}
+	if err != nil || !r.newKey {
+		return err
+	}
+	names := certs.NamesIn(old[0], "")
+	if names.User == "" {
+		return nil
+	}
+	kept := fmt.Sprintf("%s.%x.replaced", file, names.Stamp.Key[:4])
+	r.Warn("the old key of %s stays valid, unless it is revoked: paxosctl certs revoke %s", human.Cell(names.User),
+		human.Quote(kept))
+	return newfile.Write(kept, pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: old[0].Raw}), 0o644)
 }

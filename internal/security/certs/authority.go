@@ -1,6 +1,7 @@
 package certs
 
 import (
+	"cmp"
 	"crypto"
 	"crypto/ecdsa"
 	"crypto/elliptic"
@@ -80,7 +81,7 @@ func (a *Authority) Sign(template *x509.Certificate, public crypto.PublicKey, va
 	error) {
 	now := time.Now()
 	filled := *template
-	filled.SerialNumber = serialAt(now)
+	filled.SerialNumber = cmp.Or(template.SerialNumber, serialAt(now))
 	filled.NotBefore, filled.NotAfter = now.Add(-clockSkew), now.Add(valid)
 	if end := a.Certificate.NotAfter; !end.IsZero() && filled.NotAfter.After(end) {
 		filled.NotAfter = end

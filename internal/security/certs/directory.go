@@ -120,7 +120,11 @@ func (d Directory) Authorities() (signer *Authority, trusted []*x509.Certificate
 }
 
 func isKeyOf(key crypto.Signer, certificate *x509.Certificate) bool {
-	public, ok := key.Public().(interface{ Equal(crypto.PublicKey) bool })
+	return isPublicKeyOf(key.Public(), certificate)
+}
+
+func isPublicKeyOf(key crypto.PublicKey, certificate *x509.Certificate) bool {
+	public, ok := key.(interface{ Equal(crypto.PublicKey) bool })
 	return ok && public.Equal(certificate.PublicKey)
 }
 
@@ -216,7 +220,11 @@ func (d Directory) Renew(path string, valid time.Duration, newKey bool) (*x509.C
 	if err != nil {
 		return nil, err
 	}
-	created, err := authority.Sign(RenewalTemplate(old), public, valid)
+	template := RenewalTemplate(old)
+	if isPublicKeyOf(public, old) { // a renewal must not give a deleted user's key to a later user of that name
+		template.SerialNumber = serialAt(issuedAt(old))
+	}
+	created, err := authority.Sign(template, public, valid)
 	if err != nil {
 		return nil, err
 	}

@@ -1,6 +1,7 @@
 package certs
 
 import (
+	"bytes"
 	"crypto/rand"
 	"crypto/sha256"
 	"crypto/x509"
@@ -14,7 +15,7 @@ import (
 // certificate of a user.
 type Stamp struct {
 	Key    [16]byte // a hash of the public key
-	Issued uint64   // the Unix time in milliseconds
+	Issued uint64   // when the key was first certified, as a Unix time in milliseconds
 }
 
 // String returns the form in which a node passes a stamp on. It is "" for the zero value.
@@ -38,25 +39,23 @@ func stampOf(c *x509.Certificate) Stamp {
 	return Stamp{Key: [16]byte(sum[:]), Issued: uint64(max(issuedAt(c).UnixMilli(), 0))}
 }
 
-// serialRandomBytes is the length of the random end of a serial number.
-const serialRandomBytes = 12
+// A serial number of this package has 20 bytes: serialMark, the Stamp's time in 8 bytes, and random bytes. NotBefore
+// cannot tell that time: it has whole seconds, does not say whether it was backdated, and changes with each renewal.
+const serialMark, serialBytes = "pax1", 20
 
-// serialAt returns a serial number that begins with the time of issue in milliseconds. NotBefore cannot tell that time:
-// it has whole seconds, and it does not say whether it was backdated.
-func serialAt(now time.Time) *big.Int {
-	b := make([]byte, 8+serialRandomBytes)
-	binary.BigEndian.PutUint64(b, uint64(now.UnixMilli()))
-	_, _ = rand.Read(b[8:]) // never fails (crypto/rand)
+// serialAt returns a new serial number for a key that was first certified at this time.
+func serialAt(issued time.Time) *big.Int {
+	b := make([]byte, serialBytes)
+	_, _ = rand.Read(b) // never fails (crypto/rand)
+	binary.BigEndian.PutUint64(b[copy(b, serialMark):], uint64(issued.UnixMilli()))
 	return new(big.Int).SetBytes(b)
 }
 
-// issuedAt returns the time in a serial number of serialAt. For any other certificate it returns NotBefore, which errs
-// on the early side.
+// issuedAt returns the time in a serial number of serialAt. For any other certificate it returns NotBefore.
 func issuedAt(c *x509.Certificate) time.Time {
-	if millis := new(big.Int).Rsh(c.SerialNumber, 8*serialRandomBytes); millis.IsInt64() {
-		if at := time.UnixMilli(millis.Int64()); at.Add(-clockSkew).Unix() == c.NotBefore.Unix() {
-			return at
-		}
+	if b, isOurs := bytes.CutPrefix(c.SerialNumber.Bytes(), []byte(serialMark)); isOurs &&
+		len(b) == serialBytes-len(serialMark) {
+		return time.UnixMilli(int64(binary.BigEndian.Uint64(b)))
 	}
 	return c.NotBefore
 }

@@ -6,31 +6,28 @@ import (
 	"testing"
 	"testing/synctest"
 	"time"
-
-	"paxos/test/support/testutil"
 )
 
-func TestStampNamesTheKeyAndTheTimeOfIssue(t *testing.T) {
+func TestStampChangesOnlyWithTheKey(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		key, err := NewKey()
-		testutil.Must(t, err)
-		authority, err := NewAuthority(DefaultCluster, key, time.Hour)
-		testutil.Must(t, err)
-		sign := func() (*x509.Certificate, Stamp) {
+		d, issue := newTestDirectory(t, DefaultCluster)
+		wantIssuedNow := func(c *x509.Certificate) Stamp {
+			stamp := NamesIn(c, DefaultCluster).Stamp
+			if now := time.Now().UnixMilli(); stamp.Issued != uint64(now) || ParseStamp(stamp.String()) != stamp {
+				t.Errorf("a key that is certified at %d has the stamp %+v, written %q", now, stamp, stamp)
+			}
 			<-time.After(time.Millisecond)
-			c, err := authority.Sign(leafTemplate("ann"), key.Public(), time.Hour)
-			testutil.Must(t, err)
-			return c, NamesIn(c, DefaultCluster).Stamp
+			return stamp
 		}
-		_, first := sign()
-		c, renewed := sign()
-		if renewed.Key != first.Key || renewed.Issued != uint64(time.Now().UnixMilli()) {
-			t.Errorf("the renewal of %+v at %d has the stamp %+v", first, time.Now().UnixMilli(), renewed)
+		first := wantIssuedNow(issue("ann", must(ForUser("ann")), nil))
+		if got := stampOf(must(d.Renew(d.Certificate("ann"), day, false))); got != first {
+			t.Errorf("a renewal changes the stamp from %+v to %+v", first, got)
 		}
-		if got := ParseStamp(renewed.String()); got != renewed {
-			t.Errorf("%+v is parsed as %+v", renewed, got)
+		c := must(d.Renew(d.Certificate("ann"), day, true))
+		if wantIssuedNow(c).Key == first.Key {
+			t.Error("a new key has the old stamp")
 		}
-		c.SerialNumber = new(big.Int).Lsh(big.NewInt(1), 158) // of another authority, which may not backdate
+		c.SerialNumber = new(big.Int).Lsh(big.NewInt(1), 158) // of another authority
 		if got := stampOf(c).Issued; got != uint64(c.NotBefore.UnixMilli()) {
 			t.Errorf("another authority's certificate counts as issued at %d, want its NotBefore", got)
 		}
