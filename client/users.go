@@ -23,9 +23,13 @@ func (c *Client) Login(ctx context.Context, ttl time.Duration) (l Login, err err
 // Logout ends the Client's token (see [WithToken]) in the whole cluster, with the watches that use it. A token that
 // has ended already is not an error. After an error, the token may still be valid.
 func (c *Client) Logout(ctx context.Context) (l Logout, err error) {
-	req := request{method: http.MethodPost, path: "/auth/logout", idempotent: true, acceptsTimeout: true}
+	req := request{method: http.MethodPost, path: "/auth/logout", write: true, idempotent: true, acceptsTimeout: true}
 	err = c.retry(ctx, req, &l)
-	if p, ok := errors.AsType[*Problem](err); ok && p.Status == http.StatusUnauthorized {
+	refusal := err
+	if errors.Is(err, ErrUnknown) { // an attempt whose answer was lost may have ended the token
+		_, refusal = c.Login(ctx, 0)
+	}
+	if p, ok := errors.AsType[*Problem](refusal); ok && p.Status == http.StatusUnauthorized {
 		return l, nil
 	}
 	return l, err

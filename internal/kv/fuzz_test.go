@@ -16,11 +16,7 @@ func sampleBodies() [][]byte {
 		kv.Expire{ID: 9, Renewal: 10, Due: 1100}, kv.Compact{Revision: 12, Automatic: true},
 		kv.Acquire{Queue: kv.Elections, Name: "n", Lease: 13, TTL: 1400, Value: "v"},
 		kv.Bundle{{Key: "call-1", Body: kv.EncodePut("a", []byte("1"))}, {Key: "k", Body: kv.EncodePut("b", nil)}, {Key: "call-1", Body: kv.EncodePut("a", []byte("2"))}},
-		kv.Release{Queue: kv.Locks, Name: "n", Token: 15},
-		kv.Proclaim{Queue: kv.Elections, Name: "n", Token: 16, Value: "w"},
-		kv.EndToken{User: "u", Token: kv.TokenID{Expires: 17, Nonce: 18}, Now: 19}, kv.DeleteUser{Name: "u", Now: 20},
-		kv.RevokeCertificate{User: "u", Key: kv.Fingerprint{21}, Now: 22},
-		kv.KeepRootLogin(kv.ChangePassword{Name: "u", Hash: "h", KeepOld: 23, Proof: 24})} {
+		kv.Release{Queue: kv.Locks, Name: "n", Token: 15}, kv.Proclaim{Queue: kv.Elections, Name: "n", Token: 16, Value: "w"}} {
 		list = append(list, kv.Encode(c))
 	}
 	for seed := range uint64(8) {
@@ -43,6 +39,11 @@ func sampleFlatBodies() [][]byte {
 func FuzzCommand(f *testing.F) {
 	for _, b := range append(sampleBodies(), sampleFlatBodies()...) {
 		f.Add(b)
+	}
+	for _, c := range []any{kv.EndToken{User: "u", Token: kv.TokenID{Expires: 1, Nonce: 2}, Now: 3},
+		kv.DeleteUser{Name: "u", Now: 4}, kv.RevokeCertificate{User: "u", Key: kv.Fingerprint{5}, Now: 6},
+		kv.KeepRootLogin(kv.ChangePassword{Name: "u", Hash: "h", KeepOld: 7, Proof: 8})} {
+		f.Add(kv.Encode(c))
 	}
 	f.Fuzz(func(t *testing.T, body []byte) {
 		again, err := kv.Reencode(body)

@@ -7,7 +7,6 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
-	"strings"
 	"testing"
 	"time"
 
@@ -54,9 +53,7 @@ func TestLogoutSaysWhetherTheTokenIsStillValid(t *testing.T) {
 		c.wantPut(http.StatusOK, client.Basic("app", "secret"))
 
 		c.kill("acceptor1", "acceptor2")
-		if code, out := c.ctl("logout --timeout 3s"); code == exit.OK || !strings.Contains(out, "still valid until") {
-			c.t.Errorf("a logout without a quorum exits with %d:\n%s", code, out)
-		}
+		c.wantOutput("logout --timeout 3s", exit.Unknown, "may still be valid until", "repeat paxosctl logout")
 		c.start("acceptor1", "acceptor2")
 		c.awaitCtl("auth status", exit.OK, "root")                         // paxosctl no longer uses the token
 		c.mustCtl("login app --password-file " + c.passwordFile("secret")) // must not discard the first token
@@ -120,6 +117,9 @@ func TestRevokeTakesOnlyTheCertificateOfAUser(t *testing.T) {
 		c.wantOutput(revoke, exit.Usage, "replace the authority")
 		a.Write(c.t, dir, a.User(c.t, "nobody"))
 		c.wantOutput(revoke, exit.OK, "is revoked", "has no user nobody")
+		other := authority.New(c.t)
+		other.Write(c.t, dir, other.User(c.t, "app"))
+		c.wantOutput(revoke, exit.OK, "no authority in")
 		c.wantOutput("certs revoke "+filepath.Join(dir, "missing.crt"), exit.Usage, "missing.crt")
 	})
 }

@@ -22,25 +22,27 @@ certificates and password stay valid. paxosctl certs renew --new-key FILE makes 
 the certificate of an operator or a node, replace the authority: see paxosctl certs renew --help.`,
 		Example: "  paxosctl certs revoke certs/user.alice.crt",
 	}
-	var certificate *x509.Certificate
-	cmd.PreRunE = func(_ *cobra.Command, args []string) error {
-		chain, err := certs.Read(args[0])
-		if err != nil {
+	var chain []*x509.Certificate
+	cmd.PreRunE = func(_ *cobra.Command, args []string) (err error) {
+		if chain, err = certs.Read(args[0]); err != nil {
 			return exit.Usagef("%w", err)
 		}
-		certificate = chain[0]
 		return nil
 	}
 	return changeCommand(env, cmd, "%s is revoked, and so is every other certificate for its key",
 		func(ctx context.Context, p *cli.Cluster, _ []string) (client.UsersChanged, error) {
-			changed, err := p.RevokeCertificate(ctx, certificate)
+			changed, err := p.RevokeCertificate(ctx, chain[0])
 			if err != nil {
 				return changed, err
 			}
-			name := certificate.Subject.CommonName
+			// These only warn: etcd's port may have another authority, and the user may be added later.
+			const doubt = "; is the certificate for another cluster?"
+			name := chain[0].Subject.CommonName
 			if _, err := p.User(ctx, name); errors.Is(err, client.ErrNotFound) {
-				env.Warn("warning: %s has no user %s; is the certificate for another cluster?", p.Location(),
-					human.Cell(name))
+				env.Warn("warning: %s has no user %s"+doubt, p.Location(), human.Cell(name))
+			} else if trusted, err := certs.Read(p.AuthorityFile()); err == nil &&
+				certs.SignedBy(chain[len(chain)-1], trusted) == nil {
+				env.Warn("warning: no authority in %s has signed it"+doubt, human.Cell(p.AuthorityFile()))
 			}
 			return changed, nil
 		})

@@ -3,6 +3,7 @@ package auth
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"maps"
 	"slices"
@@ -108,7 +109,7 @@ when the token is valid. paxosctl no longer uses that token, and keeps it only f
 	return cmd
 }
 
-// endToken ends a saved token in its cluster. If that fails, it warns that the token is still valid.
+// endToken ends a saved token in its cluster. If that fails, it warns until when the token is valid.
 func endToken(ctx context.Context, env *cli.Env, key string, saved cli.SavedLogin) error {
 	if time.Now().After(saved.Expires) {
 		return nil
@@ -121,13 +122,23 @@ func endToken(ctx context.Context, env *cli.Env, key string, saved cli.SavedLogi
 		defer p.Close()
 		return p.Logout(ctx)
 	})
-	if err != nil {
-		env.Warn("the token of %s for %s is still valid until %s; to end it, repeat paxosctl logout or change the "+
-			"password", human.Cell(saved.User), key, saved.Expires.Local().Format(time.DateTime))
-	} else if result.All {
-		env.Note("all tokens of %s have ended, because this one could not be ended by itself", human.Cell(saved.User))
+	user := human.Cell(saved.User)
+	switch {
+	case err != nil:
+		state := "is still"
+		if errors.Is(err, client.ErrUnknown) {
+			state = "may still be"
+		}
+		env.Warn("the token of %s for %s %s valid until %s", user, key, state,
+			saved.Expires.Local().Format(time.DateTime))
+		return exit.Errorf(cli.ExitCode(err), "repeat paxosctl logout, or change the password; if that cluster is "+
+			"gone, run paxosctl logout --forget", "%s", cli.Sentence(err))
+	case result.All:
+		env.Note("all tokens of %s have ended, because this one could not be ended by itself", user)
+	default:
+		env.Note("the token of %s for %s has ended", user, key)
 	}
-	return err
+	return nil
 }
 
 // newPasswordFlags adds flags for a new password. The result is set before the command runs; "" means none.

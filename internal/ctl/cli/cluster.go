@@ -261,6 +261,9 @@ func (env *Env) AcceptorsFlag(cmd *cobra.Command) {
 // Authorization returns the header with the user's credentials, or "".
 func (p *Cluster) Authorization() string { return p.authorization }
 
+// AuthorityFile returns the file of the trusted authorities, or "" without TLS and on Kubernetes.
+func (p *Cluster) AuthorityFile() string { return p.tlsFiles.Authorities }
+
 // Transport returns a transport that reaches the nodes on Kubernetes or with TLS. It adds no login.
 func (p *Cluster) Transport() (http.RoundTripper, error) {
 	if p.Kube != nil {
