@@ -57,7 +57,7 @@ func TestBinaryKeysAreShownInBase64(t *testing.T) {
 		requestStep{"", "POST /txn", `{"then":[{"put":{"key":"a",` + k + `,"value":""}}]}`, 400, "exclude each other",
 			""},
 		requestStep{"", "POST /txn", `{"then":[{"put":{"key_base64":"?","value":""}}]}`, 400, "not base64", ""},
-		requestStep{"", "POST /txn", `{"then":[{"delete":{"key_base64":"","prefix":true}}]}`, 400, "is missing", ""},
+		requestStep{"", "POST /txn", `{"then":[{"delete":{"key_base64":"","prefix":true}}]}`, 400, "all keys", ""},
 		requestStep{"", "POST /kv?import", "{" + k + `,"value":"5"}` + "\n", 200, k, replacementChar},
 		requestStep{"", "DELETE /kv/b%FF?prev", "", 200, `"prev":[{` + k, replacementChar},
 		requestStep{"", "DELETE /lease/" + lease, "", 200, "", ""},
