@@ -4,6 +4,7 @@ package ctl
 
 import (
 	"context"
+	"encoding/pem"
 	"fmt"
 	"net"
 	"net/http"
@@ -21,6 +22,7 @@ import (
 	"paxos/internal/disk/snapshot"
 	"paxos/internal/disk/wal"
 	"paxos/paxos"
+	"paxos/test/support/authority"
 	"paxos/test/support/ports"
 	"paxos/test/support/testutil"
 )
@@ -40,7 +42,7 @@ var requiredArguments = map[string]string{
 	"ui": "--no-browser", "user add": "u --no-password", "user delete": "u", "user get": "u", "user grant-role": "u r",
 	"user passwd": "u --no-password", "user revoke-role": "u r", "version": "--raise", "watch": "k",
 	"local add": "m4", "local cut": "m1", "local kill": "m1", "local pause": "m1", "local remove": "m1",
-	"local stop": "m1", "propose": "v",
+	"local stop": "m1", "propose": "v", "certs revoke": "user.crt",
 }
 
 // commandLinesWithFlag returns a command line for each command below cmd that has a flag.
@@ -66,6 +68,7 @@ type foreignServer struct {
 // startForeignServer changes to a new directory with a stopped local cluster and the files that requiredArguments name,
 // and starts the server.
 func startForeignServer(t *testing.T) *foreignServer {
+	certificate := &pem.Block{Type: "CERTIFICATE", Bytes: authority.New(t).User(t, "u").Leaf.Raw}
 	var backup strings.Builder
 	_, err := snapshot.Write(&backup, snapshot.Header{Cluster: paxos.ClusterID{8}, Slot: 1}, newState(t, 1))
 	testutil.Must(t, err)
@@ -83,6 +86,7 @@ func startForeignServer(t *testing.T) *foreignServer {
 		"keys.jsonl":            `{"key":"k","value":"v"}`,
 		"txn.json":              `{"then":[{"put":{"key":"k","value":"v"}}]}`,
 		"password":              "secret",
+		"user.crt":              string(pem.EncodeToMemory(certificate)),
 		"backup":                backup.String(),
 	} {
 		testutil.Must(t, os.WriteFile(name, []byte(text), 0o600))

@@ -47,8 +47,8 @@ func (c *cluster) rewriteLine(line string) string {
 
 var (
 	localPort       = regexp.MustCompile(`127\.0\.0\.1:[0-9]+`)
-	asksNewPassword = regexp.MustCompile(`^paxosctl user (add|passwd) [\w-]+( --prefix \S+)?( --quota \S+)?$`)
-	asksPassword    = regexp.MustCompile(`^paxosctl login \w+$`)
+	asksNewPassword = regexp.MustCompile(`^paxosctl user (add|passwd) [\w-]+( --(prefix|quota|user|keep-old) \S+)*$`)
+	asksPassword    = regexp.MustCompile(`^paxosctl (login|user passwd \w+ --user) \w+( --new-password-file \w+)?$`)
 	otherMachine    = regexp.MustCompile(`10\.0\.0\.1([1-3]):4001`)
 )
 
@@ -165,6 +165,8 @@ var expectations = []expectation{
 	{page: cliPage, line: "paxosctl auth enable", after: "paxosctl auth disable --user root --password-file secret"},
 	{page: cliPage, line: "paxosctl certs cluster m1=10.0.0.1,m2=10.0.0.2,m3=10.0.0.3", before: "rm -rf certs",
 		after: "rm certs/m?.*"},
+	{page: cliPage, line: "paxosctl certs revoke certs/user.alice.crt", exit: 4, // this cluster has no users
+		before: "paxosctl certs user alice", after: "rm certs/user.alice.*"},
 	{page: cliPage, line: "paxosctl certs init", before: "rm -rf certs"},
 	{page: cliPage, line: "paxosctl certs renew --forget", before: "paxosctl certs renew"},
 	{page: cliPage, line: "paxosctl quota remove /team-b/", before: "paxosctl quota set /team-b/ 4GiB"},
