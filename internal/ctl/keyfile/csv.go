@@ -188,6 +188,8 @@ func (r *csvReader) truncatedColumn(row []string) string {
 	return cmp.Or(r.header[min(len(row), len(r.header)):]...)
 }
 
+func (r *csvReader) checkWhole() error { return nil }
+
 func (r *csvReader) readError(err error) error {
 	const hint = `quote a cell with a separator, quotation mark or newline, and double the marks in it: "say ""hi"""`
 	var syntax *csv.ParseError

@@ -106,16 +106,6 @@ func (r *jsonReader) end(line int) error {
 	if r.format == Etcd && !r.hasValue && r.lastLine > 0 {
 		return newError(r.lastLine, "write the file again without --keys-only", "no key has a value")
 	}
-	if r.openExports > 0 {
-		return newError(r.lastLine,
-			`export it again; if you have removed lines on purpose, remove the field "first" too`,
-			`the export is cut off: its first key announces a key with "last":true, and there is none`)
-	}
-	if r.openExports < 0 {
-		return newError(r.lastLine,
-			`export it again; if you have removed lines on purpose, remove the field "last" too`,
-			`the export has lost its beginning: it has a key with "last":true, and none with "first":true`)
-	}
 	if !r.objects.Inside {
 		return io.EOF
 	}
@@ -137,6 +127,18 @@ func (r *jsonReader) end(line int) error {
 			`the dump says "more":true, so some keys are missing`)
 	}
 	return io.EOF
+}
+
+func (r *jsonReader) checkWhole() error {
+	switch {
+	case r.openExports > 0:
+		return newError(r.lastLine, editedHint,
+			`the export is cut off: its first key announces a key with "last":true, and there is none`)
+	case r.openExports < 0:
+		return newError(r.lastLine, editedHint,
+			`the export has lost its beginning: it has a key with "last":true, and none with "first":true`)
+	}
+	return nil
 }
 
 func (r *jsonReader) readError(line int, err error) error {

@@ -12,14 +12,27 @@ import (
 
 // Reader reads a file of keys.
 type Reader struct {
+	// Edited accepts an export from which keys were removed, or to which keys were added. Set it before the first Next.
+	Edited bool
+
 	format         Format
 	isUTF16        bool
 	unknownColumns []string
-	entries        interface{ next() (Entry, error) }
+	entries        entryReader
 	autodetect     bool // the caller has not named the format
 	detector       base64Detector
 	warning        *Error
 }
+
+// entryReader reads one format.
+type entryReader interface {
+	next() (Entry, error)
+	// checkWhole returns an *Error if the file is an export that has lost or gained keys. Call it after the last key.
+	checkWhole() error
+}
+
+// editedHint is the way out of every error of checkWhole.
+const editedHint = "copy or export it again; if you have removed or added keys on purpose, use --edited"
 
 // NewReader begins to read a file in the given format; "" detects the format from the content. An *Error says what is
 // wrong with the file.
@@ -76,6 +89,9 @@ func (r *Reader) Next() (Entry, error) {
 // plain text. Earlier releases wrote no mark. So a file that looks like a Writer's output gets only a warning, because
 // its values are probably tokens or hashes. It still gets the error if much of it decodes to text.
 func (r *Reader) end() error {
+	if err := r.entries.checkWhole(); err != nil && !r.Edited {
+		return err
+	}
 	ambiguity, likelyFormat := r.detector.ambiguity()
 	lines, isJSON := r.entries.(*jsonReader)
 	rows, _ := r.entries.(*csvReader)
