@@ -42,6 +42,8 @@ const (
 	QuotaVersion Number = 7
 	// CredentialsVersion lets a single token or certificate be ended, and a user keep an old password for a while.
 	CredentialsVersion Number = 8
+	// AncestorsVersion lists, in the state of a restored or recovered cluster, the clusters from which it descends.
+	AncestorsVersion Number = 8
 	// OldestVersion is the version of the previous release. A node talks only to nodes that can read this version, and
 	// a cluster below it accepts no new data until it is raised. Stored data of every lower version still opens.
 	OldestVersion Number = 7

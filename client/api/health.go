@@ -51,6 +51,10 @@ type Health struct {
 	Node    paxos.NodeID    `json:"node"`
 	Role    paxos.RoleName  `json:"role"`
 	Cluster paxos.ClusterID `json:"cluster"`
+	// Ancestors lists the clusters from which Cluster descends by restores and recoveries, newest first. Learners and
+	// client services of the store set it, or set AncestorsPending while they do not know the list yet.
+	Ancestors        []paxos.ClusterID `json:"ancestors,omitempty"`
+	AncestorsPending bool              `json:"ancestors_pending,omitempty"`
 	// Acceptors lists the configuration's acceptors. Until the configuration is in the log, it is
 	// the node's --acceptors, and nodes with different lists refuse each other.
 	Acceptors []paxos.NodeID `json:"acceptors,omitempty"`

@@ -9,10 +9,10 @@ func (v *View) Members() paxos.Members { return v.log.Members() }
 func (v *View) WantsMembers() bool { return v.log.WantsMembers() }
 
 // Recovered returns the first state of a new cluster with the members set. The new cluster replaces this state's
-// cluster, and the earlier clusters that the parameter instead lists. The state is that of Successor, with a
-// configuration that is fully in force from its first slot on.
+// cluster, and the earlier clusters that the parameter instead lists. The state is that of Successor, with
+// these as ancestors, and with a configuration that is fully in force from its first slot on.
 func (v *View) Recovered(now uint64, set paxos.Set, instead []paxos.ClusterID) *View {
-	next := *v.Successor(now)
+	next := *v.WithAncestors(instead...).Successor(now)
 	next.log.Recover(v.Members().Configuration, set, instead)
 	return &next
 }

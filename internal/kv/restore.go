@@ -181,10 +181,12 @@ func (v *loader) readHeader(r *codec.Reader, format byte) error {
 	v.log.SetHeader(h, r)
 	v.readLimits(r, limits)
 	if v.readGaps(r); r.Len() > 0 && h.Version >= paxos.QuotaVersion {
-		if v.quotaRecords = r.Int("count of quotas"); v.quotaRecords == 0 || v.quotaRecords > MaxQuotas {
+		v.quotaRecords = r.Int("count of quotas") // 0 is left out, unless more follows
+		if v.quotaRecords == 0 && r.Len() == 0 || v.quotaRecords > MaxQuotas {
 			r.Fail("count of quotas")
 		}
 	}
+	v.readAncestors(r)
 	if v.revision == 0 || v.compacted > v.revision {
 		r.Fail("a header that contradicts itself")
 	}

@@ -19,7 +19,8 @@ import (
 // follow the members, and from paxos.UndoVersion on, the revisions that imports skipped (skip.go) and the number of
 // quotas. From paxos.QuotaVersion on, a lease may end with its owner. Format 5 has the records of format 4, and says
 // that the values are kept on disk. From paxos.CredentialsVersion on, a user's record ends with its ended credentials,
-// and the revoked certificates and the deleted users follow the users (user_records.go).
+// and the revoked certificates and the deleted users follow the users (user_records.go). From paxos.AncestorsVersion
+// on, the header may end with the cluster's ancestors (ancestors.go).
 const (
 	snapshotMagic = "kv"
 	magicBytes    = len(snapshotMagic) + 1
@@ -96,11 +97,14 @@ func (v *View) appendHeader(b []byte) []byte {
 	for _, n := range []int{len(v.limits), leases, changes, h.Sessions, h.Notes, h.Keys} {
 		b = codec.PutUint(b, n)
 	}
-	if b = v.appendLimits(h.AppendLists(b)); len(v.gaps) > 0 || v.HasQuotas() {
+	if b = v.appendLimits(h.AppendLists(b)); len(v.gaps) > 0 || v.HasQuotas() || len(v.ancestors) > 0 {
 		b = v.gaps.append(b)
 	}
-	if v.HasQuotas() {
+	if v.HasQuotas() || len(v.ancestors) > 0 {
 		b = codec.PutUint(b, len(v.quotas))
+	}
+	if len(v.ancestors) > 0 {
+		b = paxos.AppendClusters(b, v.ancestors)
 	}
 	return b
 }

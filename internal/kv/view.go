@@ -17,6 +17,8 @@ type View struct {
 	learnerLimits
 	users   *Users
 	authors authors
+	// ancestors is set only in the first state of a cluster (ancestors.go). Views share the list.
+	ancestors []paxos.ClusterID
 }
 
 func newView() View {

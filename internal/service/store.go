@@ -48,6 +48,8 @@ type storeNode struct {
 	frontEnds     frontEnds           // etcd's API, Consul's API and DNS
 	hasUsers      atomic.Bool         // a learner has told this client service that users are enabled
 	missesUsers   atomic.Bool         // the node is known to need users that only an operator can enable
+
+	ancestry atomic.Pointer[ancestry] // nil until a learner or a client service knows its cluster's ancestors
 }
 
 func (p *process) settingsOf(role paxos.RoleName) *storeconfig.Settings {
@@ -118,6 +120,7 @@ func (n *storeNode) start() (err error) {
 		n.Reader.Losses = func() api.Losses { return n.stateMachine.losses(n.stateMachine.packs.Lost()) }
 		n.Reader.Supply, n.Shared.ValueAdvice = n.stateMachine.packs.Supply, n.valueAdvice
 		n.guardRights() // after a restart, serve only operators until revoked rights are revoked again
+		n.Loop.AfterTurns(n.observeAncestors)
 		n.process.reader.Store(n.Reader)
 		n.process.copier.Store(newCopier(n))
 	case paxos.ClientRole:
@@ -159,6 +162,7 @@ func (n *storeNode) addHealth(h *api.Health) {
 		h.Users, h.Revision = n.Reader.UsersState(), paxos.Number(n.Reader.Revision())
 	}
 	n.addMissingUsers(h)
+	n.addAncestors(h)
 	if n.stateMachine != nil && h.Disk != nil {
 		n.stateMachine.lost.Load().describe(h.Disk)
 		if volume := n.stateMachine.volume.Load(); volume != nil {
@@ -191,6 +195,7 @@ func (n *storeNode) Run(ctx context.Context, server *routes.Server) {
 	}
 	if n.Store != nil {
 		running.Go(func() { n.awaitUsers(ctx) })
+		running.Go(func() { n.fetchAncestors(ctx, server) })
 	}
 	if n.Host == nil { // a machine reports once for all its nodes, in RunMachine
 		running.Go(func() { n.process.reportToSystemd(ctx, server, n.Log) })

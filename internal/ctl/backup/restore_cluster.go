@@ -50,7 +50,7 @@ func (r *restoreCmd) createCluster(ctx context.Context, p *cli.Cluster) error {
 			return err
 		}
 	}
-	state := newFirstState(b.state, plan)
+	state := newFirstState(b, plan)
 	out := RestoreResult{Cluster: plan.Cluster, Slot: state.Applied() - 1, Source: b.name,
 		SourceCluster: b.header.Cluster}
 	if !out.SourceCluster.IsZero() {

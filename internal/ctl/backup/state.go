@@ -97,15 +97,16 @@ type firstState interface {
 }
 
 // newFirstState converts the state of a backup into the state with which the planned cluster begins.
-func newFirstState(state paxos.State, plan plans.Restore) firstState {
+func newFirstState(b *loadedBackup, plan plans.Restore) firstState {
 	now := plan.Cluster.RestoredAt()
-	if customState, ok := state.(*custom.State); ok {
+	if customState, ok := b.state.(*custom.State); ok {
 		return customState.Successor(now)
 	}
+	view := b.state.(*kv.View).WithAncestors(b.header.Cluster)
 	if plan.Revisions != plans.ShortRevisions {
-		return state.(*kv.View).LongSuccessor(now)
+		return view.LongSuccessor(now)
 	}
-	return state.(*kv.View).Successor(now)
+	return view.Successor(now)
 }
 
 // stateContents is what a state of either kind holds.
