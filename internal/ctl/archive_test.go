@@ -42,7 +42,7 @@ func TestArchiveRefusesWrongCommands(t *testing.T) {
 		"backup --to no/such/x --follow":                     {ExitNotFound, "no/such"},
 		"restore ARCHIVE --until yesterday":                  {ExitUsage, "10 minutes ago"},
 		"restore ARCHIVE --until 1h --revision 3":            {ExitUsage, "cannot be combined"},
-		"restore ARCHIVE ARCHIVE --until 1h":                 {ExitUsage, "one archive"},
+		"restore ARCHIVE testdata --until 1h":                {ExitUsage, "one archive"},
 		"restore testdata --until 1h":                        {ExitUsage, "is not an archive"},
 		"restore ARCHIVE --until 2020-01-01T00:00Z":          {ExitNotFound, "the archive begins after"},
 		"restore ARCHIVE --revision 7":                       {ExitNotFound, "its last earlier one is 6"},

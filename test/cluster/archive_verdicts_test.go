@@ -4,6 +4,9 @@ package cluster
 
 import (
 	"bytes"
+	"fmt"
+	"os"
+	"path/filepath"
 	"strings"
 	"testing"
 	"time"
@@ -43,6 +46,31 @@ func TestArchiveWithoutItsBaseIsReportedAsBroken(t *testing.T) {
 			c.t.Error(got)
 		}
 		c.wantOutput("backup changes "+location+" k --prefix", exit.NotFound, "has no base")
+		c.wantOutput("backup show "+location, exit.Failure, "can restore nothing")
+		c.mustCtl("backup --to " + location)
+		c.wantOutput("backup show "+location, exit.OK, "only separate backups")
+	})
+}
+
+func TestSourceThatIsNamedTwiceCountsOnce(t *testing.T) {
+	withBucket(t, func(c *driver, _ *mockbucket.Store, bucket string) {
+		dir, link := c.t.TempDir(), filepath.Join(c.t.TempDir(), "link")
+		c.must(os.Symlink(dir, link))
+		stopBucket, stopDir := c.startBackupFollower(bucket+" --every 1s"), c.startBackupFollower(dir+" --every 1s")
+		c.putOnePerSegment(0, 3)
+		stopBucket()
+		stopDir()
+		revision := fmt.Sprint(" --revision ", c.revision())
+		for _, twice := range []string{dir + " " + dir, dir + "/ " + link, "s3://bucket/paxos " + bucket,
+			"s3://bucket//paxos/ " + bucket} {
+			c.wantOutput("backup show "+twice, exit.OK, "RESTORES")
+			c.wantOutput("backup verify "+twice, exit.OK, "RESTORES")
+			c.wantOutput("restore --prefix k "+twice+revision, exit.OK)
+		}
+		if _, out := c.ctl("recover " + dir + " " + link); strings.Count(out, "the archive ends at") != 1 {
+			c.t.Errorf("recover does not read the archive once:\n%s", out)
+		}
+		c.wantRestoredKeys(3, dir+" "+dir)
 	})
 }
 

@@ -41,7 +41,7 @@ type ArchiveSummary struct {
 }
 
 // showArchive lists an archive's periods. It reads only the start and the end of each base, and the last segment of
-// each period.
+// each period. It fails if the place can restore nothing.
 func (l *loader) showArchive(ctx context.Context, a *openPlace) error {
 	a.damagedCount = maxDamageReported // name no damaged files on the way: the summary lists them all
 	summary := ArchiveSummary{Periods: []ArchivePeriod{}, Damage: []string{}}
@@ -57,10 +57,18 @@ func (l *loader) showArchive(ctx context.Context, a *openPlace) error {
 			summary.Damage = append(summary.Damage, f.Name()+" cannot be used: "+f.Damage)
 		}
 	}
-	if len(summary.Periods) == 0 {
-		noteProgress(l.Printer, "the archive can restore nothing: it has no complete base")
+	if err := l.Print(summary, summary.rows); err != nil || len(summary.Periods) > 0 {
+		return err
 	}
-	return l.Print(summary, summary.rows)
+	separate, err := backups.Newest(ctx, a.Place, a.selectedCluster)
+	if err != nil {
+		return placeError(err)
+	} else if separate.Name == "" {
+		return exit.Errorf(exit.Failure, repairHint, "the archive can restore nothing: it has no complete base")
+	}
+	noteProgress(l.Printer, "the archive has no complete base: only separate backups, and the log after them, can "+
+		"be restored; see paxosctl backup list")
+	return nil
 }
 
 func (summary ArchiveSummary) rows(row func(...any)) {

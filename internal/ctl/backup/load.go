@@ -71,6 +71,7 @@ func (l *loader) spill(c *kv.Change) (*kv.Location, error) {
 // loadBackup returns the state that the sources in args yield: a single backup as it is, or the newest state that can
 // be built from several sources.
 func (l *loader) loadBackup(ctx context.Context, args []string) (*loadedBackup, error) {
+	args = distinctSources(args)
 	if err := l.findPlaces(ctx, args); err != nil {
 		return nil, err
 	} else if l.isOneBackup(args) {

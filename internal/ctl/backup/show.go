@@ -50,7 +50,8 @@ func showBackup(pr *cli.Printer) *cobra.Command {
 		Short: "Shows the contents of a backup, or from when to when an archive can restore.",
 		Args:  sourceArgs,
 		Long: `Of a backup, it checks all checksums and needs little memory. Of an archive, it lists the periods
-and the gaps; with --until or --revision it shows that state. The exit codes are those of verify.`,
+and the gaps; with --until or --revision it shows that state. The exit codes are those of verify,
+and 1 if an archive can restore nothing.`,
 		Example: "  paxosctl backup show paxos.backup\n  paxosctl backup show paxos.backup -o json | jq -r .revision",
 	}
 	pr.OutputFlag(cmd)
@@ -97,6 +98,7 @@ type stateDecoder func(io.Reader, *stateCounter) (paxos.State, error)
 func (l *loader) readBackup(ctx context.Context, args []string, readArchive func(context.Context, *openPlace) error,
 	decode stateDecoder) (err error) {
 	defer l.close()
+	args = distinctSources(args)
 	if err := l.findPlaces(ctx, args); err != nil {
 		return err
 	} else if a := l.archiveIn(args[0]); a != nil && len(args) == 1 && !l.hasTarget() {

@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"io"
 	"os"
+	"path"
 	"path/filepath"
 	"slices"
 	"time"
@@ -80,6 +81,25 @@ func sourceArgs(cmd *cobra.Command, args []string) error {
 	return cli.ExactArgs("FILE|-")(cmd, args[:min(len(args), 1)])
 }
 
+// distinctSources returns the first name of each source. A source may be named twice, and in different spellings.
+func distinctSources(names []string) (distinct []string) {
+	for _, name := range names {
+		if !slices.ContainsFunc(distinct, func(other string) bool { return isSameSource(name, other) }) {
+			distinct = append(distinct, name)
+		}
+	}
+	return distinct
+}
+
+func isSameSource(a, b string) bool {
+	if isBucket(a) && isBucket(b) {
+		return path.Clean(a) == path.Clean(b)
+	}
+	infoA, _ := os.Stat(a) // after an error it is nil, which matches no file
+	infoB, _ := os.Stat(b)
+	return a == b || os.SameFile(infoA, infoB)
+}
+
 func isDirectory(name string) bool {
 	info, err := os.Stat(name)
 	return name != "-" && err == nil && info.IsDir()
@@ -95,6 +115,7 @@ func (l *loader) isOneBackup(args []string) bool {
 // is the only source. If the first argument is a learner's snapshot or SLOT.root file inside one of the directories,
 // only that file may serve as the base.
 func (l *loader) openSources(ctx context.Context, args []string) (all []*salvage.Source, o salvage.Options, err error) {
+	args = distinctSources(args)
 	l.needsValue = nil // applying the log may need any value
 	if o.Cluster, err = l.wantedCluster(); err != nil {
 		return nil, o, err
