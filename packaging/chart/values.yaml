@@ -87,7 +87,7 @@ archive:
   keepFor: 7d
   # How often new writes are stored, each time in a new file.
   every: 10s
-  # As for backup.
+  # As for backup. If both use the same Secret, both must encrypt, or neither.
   rate: 0
   encryptTo: []
 

@@ -154,6 +154,8 @@ func TestChartsBackupDeadlineFollowsTheVolumes(t *testing.T) {
 }
 
 func TestChartRefusesWrongValues(t *testing.T) {
+	const onePlace = "backup.enabled=true,backup.bucketSecret=b,archive.enabled=true,archive.bucketSecret=b"
+	renderChart(t, onePlace+",backup.encryptTo={age1abc},archive.encryptTo={age1def}")
 	for values, wantText := range map[string]string{
 		"machines=4":               "machines",
 		"replicas=3":               "replicas",
@@ -167,6 +169,8 @@ func TestChartRefusesWrongValues(t *testing.T) {
 		"renderOnly=true,tls.enabled=true":             "set tls.enabled and users.enabled",
 		"users.program.name=root":                      "choose another name",
 		"settings.PAXOS_MACHINES=a=b":                  "is set by the chart",
+		onePlace + ",backup.encryptTo={age1abc}":       "set both",
+		onePlace + ",archive.encryptTo={age1abc}":      "set both",
 	} {
 		if _, err := helmTemplate(values); err == nil || !strings.Contains(err.Error(), wantText) {
 			t.Errorf("%s: want an error with %q, got %v", values, wantText, err)

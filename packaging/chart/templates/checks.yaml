@@ -14,6 +14,15 @@
   {{- fail "tls.require=none would leave a new cluster open: omit it, or set users.enabled=false" }}
 {{- end }}
 
+{{- $backup := .Values.backup | default dict }}
+{{- $archive := .Values.archive | default dict }}
+{{- if and $backup.enabled $archive.enabled $archive.bucketSecret
+  (eq $archive.bucketSecret ($backup.bucketSecret | default ""))
+  (ne (empty $backup.encryptTo) (empty $archive.encryptTo)) }}
+  {{- fail (cat "backup and archive share a place, where the one that does not encrypt would be refused:"
+    "set both backup.encryptTo and archive.encryptTo, or give each its own bucketSecret") }}
+{{- end }}
+
 {{- $own := "^PAXOS_(TLS_.*|GOSSIP_.*|.*_LISTEN|MACHINES?|ACCEPTORS|LEARNERS|CLUSTER_NAME|ADDRESS|BIND|.*DATA|ROLES)$" }}
 {{- range keys .Values.settings }}
   {{- if regexMatch $own . }}
