@@ -191,6 +191,6 @@ func TestArchiveGetsANewBaseAfterDamageOrANewKey(t *testing.T) {
 			stop()
 			c.wantRestoredKeys(3, location+" --identity "+keyFile)
 		}
-		c.awaitCtl("backup --follow --to "+location, exit.Usage, "this follower would not encrypt")
+		c.awaitCtl("backup --follow --to "+location, exit.Usage, "would store values in clear")
 	})
 }

@@ -3,8 +3,10 @@ package backup
 import (
 	"context"
 	"encoding/hex"
+	"errors"
 	"io"
 	"os"
+	"path/filepath"
 	"strings"
 	"time"
 
@@ -15,6 +17,7 @@ import (
 	"paxos/internal/base/human"
 	"paxos/internal/base/tuning"
 	"paxos/internal/ctl/cli"
+	"paxos/internal/disk/archive"
 	"paxos/internal/disk/backups"
 	"paxos/internal/disk/snapshot"
 	"paxos/paxos"
@@ -28,6 +31,7 @@ type backupCmd struct {
 	autoRate   bool // --rate was not given
 	encryptTo  []string
 	recipients []age.Recipient
+	anew       bool
 	stale      bool // take the furthest learner's state, without a quorum
 }
 
@@ -56,6 +60,8 @@ read it.`,
 		"limit in MB (10^6 bytes) a second; 0 is unlimited (default: 10, or more to end within 15m)")
 	cmd.Flags().StringArrayVar(&b.encryptTo, "encrypt-to", nil,
 		"encrypt to this public key of age, or to those in this file; may be repeated")
+	cmd.Flags().BoolVar(&b.anew, "anew", false,
+		"write a full backup now, and allow it in clear where the latest backups are encrypted")
 	cmd.Flags().BoolVar(&b.stale, "stale", false,
 		"copy the most advanced learner's state, even without a quorum; recent writes may be missing")
 	env.StoreFlags(cmd, "time limit (default: none)")
@@ -136,7 +142,12 @@ func (b *backupCmd) toFile(cmd *cobra.Command, path string) error {
 	}
 	defer file.Abort()
 	return b.WithCluster(cmd, func(ctx context.Context, p *cli.Cluster) error {
-		s, err := b.backUpEncrypted(ctx, p, file.noRename, file.begin)
+		s, err := b.backUpEncrypted(ctx, p, file.noRename, func(h snapshot.Header) (io.Writer, error) {
+			if err := b.admitFile(ctx, file, h.Cluster); err != nil {
+				return nil, err
+			}
+			return file.begin(h)
+		})
 		if err != nil {
 			return err
 		}
@@ -154,6 +165,21 @@ func (b *backupCmd) toFile(cmd *cobra.Command, path string) error {
 			row(human.Cell(s.File), s.Keys, s.Revision, human.Bytes(s.Bytes), s.took(), s.Digest)
 		})
 	})
+}
+
+// admitFile refuses a file in clear in a directory where --to would be refused. FILE needs no right to list it.
+func (b *backupCmd) admitFile(ctx context.Context, file *File, cluster paxos.ClusterID) error {
+	if file.noRename {
+		return nil
+	}
+	dir, err := archive.OpenDestination(filepath.Dir(file.path), backups.S3{}, b.recipients, b.anew)
+	if err == nil {
+		err = dir.Admit(ctx, cluster)
+	}
+	if errors.Is(err, backups.ErrRefused) {
+		return nil
+	}
+	return placeError(err)
 }
 
 // Summary describes a backup.

@@ -2,6 +2,7 @@ package backup
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"time"
 
@@ -12,12 +13,13 @@ import (
 	"paxos/internal/base/silence"
 	"paxos/internal/base/sleep"
 	"paxos/internal/ctl/cli"
+	"paxos/internal/disk/archive"
 	"paxos/internal/disk/backups"
 	"paxos/paxos"
 )
 
-// runPeriodically makes one backup in each period until interrupted. Only a usage error ends it early. It fails if it
-// made no backup and the last attempt failed.
+// runPeriodically makes one backup in each period until interrupted. It ends early after a usage error at the
+// start, or if another writer begins to encrypt. It fails if it made no backup and the last attempt failed.
 func (k *scheduleCmd) runPeriodically(cmd *cobra.Command) error {
 	ctx, timer := cmd.Context(), backupTimer{every: k.every}
 	hasBackup, exitErr := false, error(nil) // exitErr is the result until a backup succeeds
@@ -39,6 +41,8 @@ func (k *scheduleCmd) runPeriodically(cmd *cobra.Command) error {
 		switch {
 		case ctx.Err() != nil:
 			return exitErr
+		case errors.Is(err, archive.ErrWasEncrypted):
+			return err
 		case err != nil:
 			if !hasBackup {
 				exitErr = exit.Status(cli.ExitCode(err))
@@ -96,6 +100,9 @@ func (k *scheduleCmd) untilDue(ctx context.Context, p *cli.Cluster) (time.Durati
 	cluster, err := fetchClusterID(ctx, p)
 	if err != nil {
 		return 0, err
+	}
+	if err := k.place.Admit(ctx, cluster); err != nil || k.anew {
+		return 0, placeError(err)
 	}
 	last, err := backups.Newest(ctx, k.place, cluster)
 	if err != nil {

@@ -55,8 +55,8 @@ type followCmd struct {
 	pageTimeout time.Duration // the time limit for reading one page of the log; see learnerPool.readPage
 }
 
-// runFollower maintains an archive until it is interrupted. It ends early if its credentials expire. Other errors that
-// need an operator end it too, but only if it has not stored anything yet.
+// runFollower maintains an archive until it is interrupted. It ends early if its credentials expire, or if it
+// would write in clear among encrypted files. Other errors that need an operator end it only if it has stored nothing.
 func (k *scheduleCmd) runFollower(cmd *cobra.Command) (err error) {
 	if k.TakeSignals != nil { // by default a crash exits with 2, after which a supervisor gives up
 		debug.SetTraceback("crash")
@@ -70,12 +70,12 @@ func (k *scheduleCmd) runFollower(cmd *cobra.Command) (err error) {
 			f.reportProblem(ctx, placeError(last))
 		}
 	}
-	if k.place, err = backups.At(k.to, k.s3); err != nil {
-		return placeError(err)
+	if err := k.openPlace(); err != nil {
+		return err
 	}
 	defer k.place.Close()
 	err = f.keepFollowing(ctx, &archive.Follower{Place: k.place, Address: reportedName(k.to),
-		Every: cmp.Or(k.every, defaultSegmentTime), KeepFor: k.keepFor.Duration, Recipients: k.recipients, Anew: k.anew,
+		Every: cmp.Or(k.every, defaultSegmentTime), KeepFor: k.keepFor.Duration, Anew: k.anew,
 		Now: k.Now, Stored: f.printStored, Failed: f.report, Note: f.note, Waiting: waits.current})
 	if errors.Is(context.Cause(ctx), backups.ErrExpired) {
 		return exit.Status(exit.Unavailable)
@@ -114,7 +114,8 @@ func (f *followCmd) keepFollowing(ctx context.Context, follower *archive.Followe
 			f.reportProblem(ctx, err)
 		}
 		needsOperator := slices.Contains([]int{exit.Usage, exit.NotFound, exit.Denied}, cli.ExitCode(err))
-		if needsOperator && !f.hasStored && !cli.IsCertificateRefused(err) { // new files may arrive at any moment
+		cannotBegin := needsOperator && !f.hasStored && !cli.IsCertificateRefused(err) // new files may arrive
+		if cannotBegin || errors.Is(err, archive.ErrWasEncrypted) {
 			return err
 		}
 		f.report(err)
@@ -198,10 +199,7 @@ func (f *followCmd) follow(ctx context.Context, follower *archive.Follower) erro
 			break
 		}
 	}
-	if err = follower.Run(ctx, pool); errors.Is(err, archive.ErrWasEncrypted) {
-		return exit.Errorf(exit.Usage, "add --encrypt-to; to go on in plain text, add --anew", "%w", err)
-	}
-	return err
+	return follower.Run(ctx, pool)
 }
 
 // report prints an error to the user, unless it is the same as the last one. It also ends the follower if the error is

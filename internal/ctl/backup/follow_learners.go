@@ -128,7 +128,7 @@ func (p *learnerPool) readPage(ctx context.Context, address string, from paxos.S
 
 // WriteState implements archive.Cluster.
 func (p *learnerPool) WriteState(ctx context.Context, begin func(snapshot.Header, int64) (io.Writer, error)) error {
-	_, err := p.backUpFromAny(ctx, p.cluster, p.addresses(), destination{begin: begin, mayStall: p.isBucket()})
+	_, err := p.backUpFromAny(ctx, p.cluster, p.addresses(), destination{begin: begin, mayStall: isBucket(p.to)})
 	if err != nil {
 		return errors.New(cli.Sentence(placeError(err)))
 	}

@@ -12,6 +12,7 @@ import (
 	"paxos/internal/base/exit"
 	"paxos/internal/base/human"
 	"paxos/internal/ctl/cli"
+	"paxos/internal/disk/archive"
 	"paxos/internal/disk/backups"
 	"paxos/internal/disk/snapshot"
 )
@@ -19,13 +20,13 @@ import (
 // scheduleCmd implements paxosctl backup --to, which stores backups in a place: a directory or a bucket.
 type scheduleCmd struct {
 	*backupCmd
-	s3           backups.S3
-	to           string
-	place        backups.Place
-	every        time.Duration
-	keep         int
-	follow, anew bool
-	keepFor      durationFlag
+	s3      backups.S3
+	to      string
+	place   *archive.Destination
+	every   time.Duration
+	keep    int
+	follow  bool
+	keepFor durationFlag
 }
 
 const minPeriod = time.Second
@@ -46,6 +47,9 @@ limits each attempt.
 --follow keeps an archive there until it is interrupted: a backup, and the log as it grows. paxosctl
 restore --until then goes back to any second. It may be killed and started again at any time.
 
+Where this cluster's latest backups are encrypted, a command without --encrypt-to is refused, or
+stopped while it runs (exit code 2). To go on in clear, run it once with --anew.
+
 Credentials, region and endpoint come from the variables and files of AWS's own tools: keys, profiles,
 web identity, container credentials and $AWS_CA_BUNDLE. An instance's metadata service is asked only
 with AWS_EC2_METADATA_DISABLED=false. At Amazon, requests go to the bucket's own region.`
@@ -56,7 +60,6 @@ with AWS_EC2_METADATA_DISABLED=false. At Amazon, requests go to the bucket's own
 	cmd.Flags().DurationVar(&k.every, "every", 0,
 		"with --to: repeat at this period, such as 1h; with --follow: store new writes so often (default 10s)")
 	cmd.Flags().BoolVar(&k.follow, "follow", false, "with --to: keep archiving the log")
-	cmd.Flags().BoolVar(&k.anew, "anew", false, "with --follow: write a new base now, also in plain text")
 	cmd.Flags().Var(&k.keepFor, "keep-for",
 		"with --follow: how far back to restore, such as 7d (default: remove nothing)")
 	cmd.Flags().IntVar(&k.keep, "keep", 0,
@@ -66,7 +69,7 @@ with AWS_EC2_METADATA_DISABLED=false. At Amazon, requests go to the bucket's own
 		if cmd.Flags().Changed("to") {
 			return cli.ExactArgs()(cmd, words)
 		}
-		for _, name := range []string{"every", "keep", "follow", "keep-for", "anew", "s3-endpoint"} {
+		for _, name := range []string{"every", "keep", "follow", "keep-for", "s3-endpoint"} {
 			if cmd.Flags().Changed(name) {
 				return exit.Usagef("--%s requires --to", name)
 			}
@@ -92,8 +95,6 @@ func (k *scheduleCmd) checkFlags(cmd *cobra.Command) error {
 	case flags.Changed("keep") && k.keep < 1:
 		return exit.Errorf(exit.Usage, "omit --keep to keep all backups",
 			"--keep %d: the minimum is --keep 1, because the last good backup is always kept", k.keep)
-	case k.anew && !k.follow:
-		return exit.Usagef("--anew requires --follow")
 	case flags.Changed("keep-for") && !k.follow:
 		return exit.Usagef("--keep-for requires --follow: for single backups, use --keep")
 	case flags.Changed("keep-for") && k.keepFor.Duration < minKeepFor:
@@ -107,15 +108,15 @@ func (k *scheduleCmd) checkFlags(cmd *cobra.Command) error {
 	return k.readFlags(cmd)
 }
 
-func (k *scheduleCmd) run(cmd *cobra.Command) (err error) {
+func (k *scheduleCmd) run(cmd *cobra.Command) error {
 	if err := k.checkFlags(cmd); err != nil {
 		return err
 	}
 	if k.follow {
 		return followerError(k.runFollower(cmd)) // at normal priority, to keep up on a busy host
 	}
-	if k.place, err = backups.At(k.to, k.s3); err != nil {
-		return placeError(err)
+	if err := k.openPlace(); err != nil {
+		return err
 	}
 	defer k.place.Close()
 	k.lowerPriority()
@@ -135,7 +136,10 @@ func (k *scheduleCmd) run(cmd *cobra.Command) (err error) {
 	}), s.pruneErr)
 }
 
-func (k *scheduleCmd) isBucket() bool { return isBucket(k.to) }
+func (k *scheduleCmd) openPlace() (err error) {
+	k.place, err = archive.OpenDestination(k.to, k.s3, k.recipients, k.anew)
+	return placeError(err)
+}
 
 type storedBackup struct {
 	Summary
@@ -154,13 +158,19 @@ func (k *scheduleCmd) backUpOnce(ctx context.Context, p *cli.Cluster) (storedBac
 	out := backups.Writer{Place: place, Recipients: k.recipients}
 	defer out.Discard()
 	begin := func(h snapshot.Header, size int64) (io.Writer, error) {
+		if err := place.Admit(ctx, h.Cluster); err != nil {
+			return nil, err
+		}
 		name := backups.NameOf(h.Cluster, time.Now())
 		if len(k.recipients) > 0 {
 			name += backups.EncryptedSuffix
 		}
 		return out.Begin(ctx, name, size)
 	}
-	summary, err := k.backUp(ctx, p, destination{begin: begin, mayStall: k.isBucket()})
+	summary, err := k.backUp(ctx, p, destination{begin: begin, mayStall: isBucket(k.to)})
+	if err == nil { // another writer may have begun to encrypt during the copy
+		err = place.Admit(ctx, summary.Cluster)
+	}
 	if err != nil {
 		return storedBackup{}, placeError(err)
 	}
@@ -192,6 +202,8 @@ func (k *scheduleCmd) backUpOnce(ctx context.Context, p *cli.Cluster) (storedBac
 func placeError(err error) error {
 	switch {
 	case errors.As(err, new(*exit.Error)):
+	case errors.Is(err, archive.ErrWasEncrypted):
+		return exit.Errorf(exit.Usage, "add --encrypt-to; to go on in clear, add --anew once", "%w", err)
 	case errors.Is(err, backups.ErrExpired):
 		return exit.Errorf(exit.Usage, "get a new AWS_SESSION_TOKEN, or keep the credentials in a file that is renewed",
 			"the credentials have expired: %w", err)

@@ -14,5 +14,7 @@
 // Catalog.Survey computes from the names what can be restored, and all other code relies on it. A reader that finds a
 // damaged file stores a note beside it, and later surveys skip that file.
 //
+// Every writer of backups, continuous or not, opens its place with OpenDestination.
+//
 // The package does not restore: a Log is one more source for package salvage.
 package archive

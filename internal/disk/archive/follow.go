@@ -10,7 +10,6 @@ import (
 	"sync"
 	"time"
 
-	"filippo.io/age"
 	"github.com/klauspost/compress/zstd"
 
 	"paxos/client/api"
@@ -43,8 +42,6 @@ const (
 var (
 	// ErrTruncated means that no learner has a slot any more.
 	ErrTruncated = errors.New("the learners no longer have that slot")
-	// ErrWasEncrypted is returned instead of continuing an encrypted archive in plain text.
-	ErrWasEncrypted = errors.New("the archive is encrypted, and this follower would not encrypt")
 	// ErrUnstored means that a follower has ended before the archive could restore the cluster's last writes.
 	ErrUnstored = errors.New("the archive lacks the last writes")
 	// ErrUnconfirmed means that a follower has ended before the cluster confirmed where its log ends.
@@ -66,13 +63,12 @@ type Cluster interface {
 
 // Follower keeps an archive up to date. It has no state outside the archive, so it may be killed at any time.
 type Follower struct {
-	Place backups.Place
+	Place *Destination
 	// Address names the place in reports.
 	Address string
 	// Every is how long a segment stays open. KeepFor is how far back the archive must reach; 0 removes nothing.
 	Every, KeepFor time.Duration
-	Recipients     []age.Recipient
-	// Anew writes a base even if none is due, and allows plain text after an encrypted archive. Run clears it.
+	// Anew writes a base even if none is due. Run clears it.
 	Anew bool
 	// Now is the clock of this host.
 	Now func() time.Time
@@ -103,10 +99,13 @@ type followRun struct {
 	progress progress
 	// segments passes the finished segments from readLog to storeSegments.
 	segments chan *Segment
+	// refuse ends the run with an error, and drops the segments that are not stored yet.
+	refuse func(error)
 }
 
 // Run follows a cluster until ctx ends, no learner answers, or the cluster's log contradicts the archive. Unless ctx
-// ends, it stores all that it has read before it returns, however long that takes. Call it again to continue.
+// ends, it stores all that it has read before it returns, however long that takes. Call it again to continue. If the
+// place refuses a writer in clear, Run stores nothing more, and returns ErrWasEncrypted.
 //
 // After ctx has ended, it returns nil only if the archive can restore the log up to its confirmed end. Otherwise the
 // error is ErrUnstored, or ErrUnconfirmed if only the confirmation is missing.
@@ -124,8 +123,11 @@ func (f *Follower) Run(ctx context.Context, c Cluster) error {
 	if err != nil {
 		return err
 	}
+	ctx, stop := context.WithCancelCause(ctx)
+	defer stop(nil)
 	writeCtx, stopWriting := withGracePeriod(ctx, lastWriteTime)
 	defer stopWriting()
+	s.refuse = func(err error) { stop(err); stopWriting() }
 	followCtx, stopFollowing := context.WithCancel(ctx)
 	var writer, loops sync.WaitGroup
 	writer.Go(func() { s.storeSegments(writeCtx) })
@@ -143,6 +145,8 @@ func (f *Follower) Run(ctx context.Context, c Cluster) error {
 	switch {
 	case ctx.Err() == nil:
 		return err
+	case errors.Is(context.Cause(ctx), ErrWasEncrypted):
+		return context.Cause(ctx)
 	case !f.isComplete && s.problem() != "":
 		return fmt.Errorf("%w: %s", ErrUnstored, s.problem())
 	case errors.Is(err, ErrUnconfirmed) && f.isComplete:

@@ -87,11 +87,10 @@ func (in *inspector) inspect(ctx context.Context) (prepareErr error) {
 		in.preparedAt, prepareErr = time.Now(), in.Place.Prepare(ctx)
 	}
 	last := in.progress.beginListing()
-	all, err := List(ctx, in.Place)
+	catalog, err := in.Place.list(ctx, in.timeline.Cluster)
 	if err != nil {
 		return err
 	}
-	catalog := all.Of(in.timeline.Cluster)
 	for _, f := range catalog {
 		if len(in.damage) > 0 {
 			f.Damage = cmp.Or(in.damage[f.Name()], f.Damage)

@@ -239,6 +239,12 @@ func (p *progress) problem() (first string) {
 	return first
 }
 
+// isSmall reports whether the archive has so few files that it is listed at every check of the newest base.
+func (p *progress) isSmall() (ok bool) {
+	p.update(func() { ok = time.Duration(len(p.catalog))*listIntervalPerFile <= checkEvery })
+	return ok
+}
+
 // isFailing reports whether the last try to store a segment or a base has failed.
 func (p *progress) isFailing() (ok bool) {
 	p.update(func() { ok = p.problems[jobStoreLog]+p.problems[jobWriteBase] != "" })

@@ -6,6 +6,8 @@ import (
 	"fmt"
 	"slices"
 	"time"
+
+	"paxos/internal/disk/backups"
 )
 
 // A follower that starts must find out where to continue the archive. The archive's segments (files of log entries)
@@ -15,7 +17,7 @@ import (
 // resume returns a segmenter, which cuts the cluster's log into segments, at the point where the archive continues. It
 // starts a new timeline unless an existing one has this follower's keys and matches the cluster's history.
 func (s *followRun) resume(ctx context.Context) (*segmenter, error) {
-	all, err := List(ctx, s.Place)
+	entries, err := backups.Files(ctx, s.Place, anyPrefix)
 	if err != nil {
 		return nil, err
 	}
@@ -23,7 +25,10 @@ func (s *followRun) resume(ctx context.Context) (*segmenter, error) {
 	if err != nil {
 		return nil, err
 	}
-	catalog := all.Of(end.Cluster)
+	catalog, err := s.Place.admit(ctx, end.Cluster, entries)
+	if err != nil {
+		return nil, err
+	}
 	last, hasForked, err := s.findLast(ctx, catalog, end)
 	if err != nil {
 		return nil, err
@@ -36,7 +41,7 @@ func (s *followRun) resume(ctx context.Context) (*segmenter, error) {
 		t = segmenterAt(Timeline{end.Cluster, randomID() + forkSuffix}, end)
 	case last == nil:
 		t = segmenterAt(Timeline{end.Cluster, randomID()}, end)
-	case last.recipientsID != recipientsHash(s.Recipients):
+	case last.recipientsID != recipientsHash(s.Place.Recipients):
 		s.Note("the archive is not encrypted to these keys, so a new base is needed")
 		last.ID = randomID()
 		t = newSegmenter(last, minTime(last.Time, roundDown(end.asked)))
@@ -56,11 +61,7 @@ const recentTimelineAge = 10 * time.Minute
 // findLast returns the last intact segment of the longest timeline that the cluster's log continues, or nil. end is the
 // page at the end of that log. findLast prefers a recent timeline with the follower's keys. hasForked reports whether
 // the log contradicts a timeline.
-//
-// A follower without keys must not continue an encrypted archive in plain text, so it gets ErrWasEncrypted unless Anew
-// is set.
 func (s *followRun) findLast(ctx context.Context, c Catalog, end timedPage) (last *Segment, hasForked bool, _ error) {
-	isEncrypted := false
 	for _, files := range c.timelines() {
 		if last != nil && end.arrived.Sub(files.lastFile().Time) > recentTimelineAge {
 			continue
@@ -71,20 +72,16 @@ func (s *followRun) findLast(ctx context.Context, c Catalog, end timedPage) (las
 		} else if head == nil {
 			continue
 		}
-		isEncrypted = isEncrypted || head.recipientsID != ""
 		switch err := s.checkContinues(ctx, head, end); {
 		case errors.Is(err, errForked):
 			hasForked = true
 		case err != nil:
 			return nil, false, err
-		case head.recipientsID == recipientsHash(s.Recipients) && (head.recipientsID != "" || !isEncrypted || s.Anew):
+		case head.recipientsID == recipientsHash(s.Place.Recipients):
 			return head, hasForked, nil
 		case last == nil:
 			last = head
 		}
-	}
-	if isEncrypted && len(s.Recipients) == 0 && !s.Anew {
-		return nil, false, ErrWasEncrypted
 	}
 	return last, hasForked, nil
 }

@@ -40,13 +40,19 @@ func (s *followRun) storeSegments(ctx context.Context) {
 }
 
 // storeSegment encodes and stores a segment. A retry uses a new name, because the failed attempt may have left a file.
+// A large archive costs too much to list for each segment, so there the inspector notices a writer that encrypts.
 func (s *followRun) storeSegment(ctx context.Context, segment *Segment) error {
+	if !segment.IsMark() && s.progress.isSmall() {
+		if err := s.Place.Admit(ctx, s.timeline.Cluster); err != nil {
+			return err
+		}
+	}
 	if segment.Writer != "" {
 		segment.Writer = randomID()
 	} else {
 		segment.Writer = s.writer
 	}
-	content, err := segment.encode(s.compressor, s.Recipients)
+	content, err := segment.encode(s.compressor, s.Place.Recipients)
 	if err != nil {
 		return err
 	}
@@ -68,7 +74,7 @@ func (s *followRun) baseLoop(ctx context.Context) {
 // would seem to have a gap before the base.
 func (s *followRun) writeBase(ctx context.Context) error {
 	var base *File
-	out := backups.Writer{Place: s.Place, Recipients: s.Recipients, KeepsChecksum: true}
+	out := backups.Writer{Place: s.Place, Recipients: s.Place.Recipients, KeepsChecksum: true}
 	defer out.Discard()
 	err := s.cluster.WriteState(ctx, func(h snapshot.Header, size int64) (io.Writer, error) {
 		if h.Cluster != s.timeline.Cluster {
@@ -83,6 +89,9 @@ func (s *followRun) writeBase(ctx context.Context) error {
 	for err == nil && !s.progress.hasLogUpTo(base.Last) {
 		sleep.For(ctx, pollEvery)
 		err = ctx.Err()
+	}
+	if err == nil {
+		err = s.Place.Admit(ctx, s.timeline.Cluster)
 	}
 	if err != nil {
 		return err
@@ -114,6 +123,9 @@ func (s *followRun) tryJob(ctx context.Context, j job, do func() error) bool {
 			s.Note("%s works again", j)
 		}
 		return true
+	case errors.Is(err, ErrWasEncrypted):
+		s.progress.setProblem(j, err.Error())
+		s.refuse(err)
 	case ctx.Err() == nil:
 		if err = fmt.Errorf("%s fails: %w", j, err); s.progress.setProblem(j, err.Error()) {
 			s.Failed(err)

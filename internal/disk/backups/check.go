@@ -56,6 +56,16 @@ func isEncrypted(f *File) (bool, error) {
 	return string(head) == EncryptedMark, nil
 }
 
+// IsEncrypted reports whether a file begins like an encrypted one.
+func IsEncrypted(ctx context.Context, p Place, name string) (bool, error) {
+	f, err := p.Peek(ctx, name)
+	if err != nil {
+		return false, err
+	}
+	defer f.Close()
+	return isEncrypted(f)
+}
+
 // CheckEnds reads a few bytes of a backup, and fails if it is cut off or cannot be read. It needs no key.
 func CheckEnds(ctx context.Context, p Place, name string) error {
 	f, err := p.Peek(ctx, name)
