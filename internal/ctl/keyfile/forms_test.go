@@ -3,6 +3,9 @@ package keyfile
 import (
 	"bytes"
 	"encoding/csv"
+	"errors"
+	"fmt"
+	"io"
 	"slices"
 	"strings"
 	"testing"
@@ -130,6 +133,38 @@ func TestReaderAcceptsJSONFromEditorsAndOtherPrograms(t *testing.T) {
 		"consul kv export":         consulExport,
 		"etcdctl get --prefix '' ": etcdGet,
 	})
+}
+
+func TestEtcdDumpHasItsRevisionInAnySpellingAndOrder(t *testing.T) {
+	const keys = `"kvs":[{"key":"YQ==","mod_revision":5,"lease":0.0,"value":"YQ=="}]`
+	for dump, want := range map[string]string{
+		`{"header":{"revision":9},` + keys + `}`:               "revision 9, leased false",
+		`{"count":1,` + keys + `,"header":{"revision":9}}`:     "revision 9, leased false",
+		`{"header":{"revision":"9"},"count":"1",` + keys + `}`: "revision 9, leased false",
+		`{"count":1.0,"header":{"revision":9.0},` + keys + `}`: "revision 9, leased false",
+		`{"header":{"revision":1.7e+15},` + keys + `}`:         "revision 1700000000000000, leased false",
+		`{` + keys + `}`: "revision 5, leased false",
+		`{"header":{"revision":"n/a"},` + keys + `}`:                 `the revision "n/a" is not a whole number`,
+		`{"header":{"revision":NaN},` + keys + `}`:                   "malformed",
+		`{"more":true,` + keys + `}`:                                 "some keys are missing",
+		`{"kvs":[{"key":"YQ==","mod_revision":5.5,"value":"YQ=="}]}`: "the revision 5.5 is not a whole number",
+	} {
+		r, err := NewReader(strings.NewReader(dump), "")
+		var e Entry
+		if err == nil {
+			e, err = r.Next()
+		}
+		if err == nil {
+			_, err = r.Next()
+		}
+		got := fmt.Sprint(err)
+		if errors.Is(err, io.EOF) {
+			got = fmt.Sprintf("revision %d, leased %v", r.Revision(), e.Leased)
+		}
+		if !strings.Contains(got, want) {
+			t.Errorf("%s: got %q, want %q", dump, got, want)
+		}
+	}
 }
 
 // checkAllReadAsSample checks that each form of the file is read as sampleEntries.

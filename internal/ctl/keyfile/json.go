@@ -9,7 +9,9 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"math"
 	"regexp"
+	"slices"
 	"strconv"
 	"unicode/utf8"
 
@@ -37,24 +39,22 @@ type jsonReader struct {
 	// users may concatenate or sort exports.
 	openExports int
 	revision    uint64 // the highest revision in etcd's dump
+	beforeList  []byte // the JSON before the list of keys, if the list is a field of an object
 }
 
 // listPrefix matches the beginning of the output of etcdctl get -w json, or of paxosctl get -o json.
-var listPrefix = regexp.MustCompile(`^\s*\{\s*(?:"count"\s*:\s*\d+\s*,\s*)?` +
-	`(?:"header"\s*:\s*(\{[^{}]*\})\s*,\s*)?"(kvs|keys)"\s*:\s*\[`)
+var listPrefix = regexp.MustCompile(`^\s*\{\s*` +
+	`(?:"(?:count|header|more)"\s*:\s*(?:\{[^{}]*\}|[\w".]+)\s*,\s*)*"(kvs|keys)"\s*:\s*\[`)
 
 func newJSONReader(body *bufio.Reader, given Format) *jsonReader {
 	r := &jsonReader{objects: jsonlines.Reader{In: body, MaxBytes: maxEntryBytes, Noun: "key", Sized: true}}
 	head, _ := body.Peek(peekSize)
 	r.asText, r.looksLikeExport = given == JSONLines, bytes.HasPrefix(head, plainForms[0][0])
 	if at := listPrefix.FindSubmatchIndex(head); at != nil {
-		if r.format, r.formatIsExplicit = JSONLines, true; string(head[at[4]:at[5]]) == "kvs" {
+		if r.format, r.formatIsExplicit = JSONLines, true; string(head[at[2]:at[3]]) == "kvs" {
 			r.format = Etcd
 		}
-		var header struct{ Revision json.RawMessage }
-		if at[2] >= 0 && json.Unmarshal(head[at[2]:at[3]], &header) == nil {
-			r.noteRevision(header.Revision)
-		}
+		r.beforeList = bytes.Clone(head[:at[1]])
 		r.lineOffset = bytes.Count(head[:at[1]], []byte("\n"))
 		_, _ = body.Discard(at[1])
 		r.objects.Inside = true
@@ -65,12 +65,24 @@ func newJSONReader(body *bufio.Reader, given Format) *jsonReader {
 	return r
 }
 
-// noteRevision records a revision in etcd's dump. etcd's gateway writes it as a string. A field that is not a number is
-// ignored.
-func (r *jsonReader) noteRevision(field json.RawMessage) {
-	if n, err := strconv.ParseUint(string(bytes.Trim(field, `"`)), 10, 63); err == nil && r.format == Etcd {
-		r.revision = max(r.revision, n)
+// noteRevision records a revision in etcd's dump. etcd's gateway writes it as a string, and programs that keep numbers
+// as floats may write 9.0 or 1.7e+15.
+func (r *jsonReader) noteRevision(field json.RawMessage) error {
+	if r.format != Etcd || len(field) == 0 || string(field) == "null" {
+		return nil
 	}
+	text := string(bytes.Trim(field, `"`))
+	n, err := strconv.ParseUint(text, 10, 63)
+	if err != nil {
+		const maxExact = 1 << 53
+		f, err := strconv.ParseFloat(text, 64)
+		if err != nil || f < 0 || f > maxExact || f != math.Trunc(f) {
+			return newError(0, "use what etcdctl get -w json writes", "the revision %.40s is not a whole number", field)
+		}
+		n = uint64(f)
+	}
+	r.revision = max(r.revision, n)
+	return nil
 }
 
 func (r *jsonReader) next() (Entry, error) {
@@ -113,12 +125,18 @@ func (r *jsonReader) end(line int) error {
 	if err != nil {
 		return err
 	}
-	var after struct{ More bool }
-	if json.Unmarshal(append([]byte(`{"list":[]`), rest...), &after) != nil {
-		return newError(line, "is the file complete? Import one dump at a time",
-			"the dump is cut off after its keys, or something follows it")
+	var dump struct {
+		Header struct{ Revision json.RawMessage }
+		More   bool
 	}
-	if after.More {
+	if json.Unmarshal(slices.Concat(r.beforeList, []byte("]"), rest), &dump) != nil {
+		return newError(line, "is the file complete? Import one dump at a time",
+			"the dump is cut off after its keys, is malformed around them, or something follows it")
+	}
+	if err := r.noteRevision(dump.Header.Revision); err != nil {
+		return err
+	}
+	if dump.More {
 		part := "jq '.keys' FILE extracts the keys that it has"
 		if r.format == Etcd {
 			part = "jq '.kvs' FILE | paxosctl import --format etcd - imports the keys that it has"
@@ -173,7 +191,7 @@ type exportMarks struct {
 	Last  bool `json:"last,omitempty"`
 }
 
-// noteMarks counts the export marks of o, records its revision, and sets e.Leased if the key had a lease.
+// noteMarks counts the export marks of o, and sets e.Leased if the key had a lease.
 func (r *jsonReader) noteMarks(o *jsonEntry, e *Entry) {
 	if o.First {
 		r.openExports++
@@ -181,8 +199,7 @@ func (r *jsonReader) noteMarks(o *jsonEntry, e *Entry) {
 	if o.Last {
 		r.openExports--
 	}
-	r.noteRevision(o.Mod)
-	e.Leased = o.Leased || len(bytes.Trim(o.Lease, `"0`)) > 0 && string(o.Lease) != "null"
+	e.Leased = o.Leased || len(bytes.Trim(o.Lease, `"0.`)) > 0 && string(o.Lease) != "null"
 }
 
 // nullValue is how Consul's HTTP API writes an empty value.
@@ -225,6 +242,9 @@ func (r *jsonReader) entry(b []byte) (e Entry, err error) {
 		return e, err
 	}
 	if err := r.checkFormat(&o); err != nil {
+		return e, err
+	}
+	if err := r.noteRevision(o.Mod); err != nil {
 		return e, err
 	}
 	isDump := r.format != JSONLines
