@@ -107,3 +107,13 @@ func TestExportWithoutKeysKeepsAFileThatHasKeys(t *testing.T) {
 		t.Errorf("a temporary file is left: %s", files)
 	}
 }
+
+func TestExportInCSVIsNotImportedWithoutItsLastRow(t *testing.T) {
+	addr, _ := startPagedService(t, client.KV{Key: "a", Value: strPtr("1")}, client.KV{Key: "b", Value: strPtr("2")})
+	export := run(t.Context(), nil, "export", "--format=csv", "--endpoints", addr)
+	cut, _, found := strings.Cut(export.stdout, "b,2,")
+	got := run(t.Context(), strings.NewReader(cut), "import", "-", "--dry-run", "--endpoints", addr)
+	if !found || got.code != ExitUsage || !strings.Contains(got.stderr, "cut off") {
+		t.Errorf("%q: %v", cut, got)
+	}
+}

@@ -26,10 +26,7 @@ import (
 func (sb *sandbox) checkExportImport() {
 	sb.t.Helper()
 	var unusualKeys strings.Builder
-	w, err := keyfile.NewWriter(&unusualKeys, keyfile.JSONLines)
-	if err != nil {
-		sb.t.Fatal(err)
-	}
+	w := keyfile.NewWriter(&unusualKeys, keyfile.JSONLines)
 	for _, text := range []string{"007", "=1+1", " a ", "a\nb", "a\r\nb", "\"", "a\x00b", "ação", "a//b", "../a"} {
 		_ = w.Write(keyfile.Entry{Key: "odd/" + text, Value: text})
 		_ = w.Write(keyfile.Entry{Key: "odd/\xc3\xa9" + text, Value: "\xff" + text})

@@ -64,7 +64,7 @@ func TestExportReadsOneRevision(t *testing.T) {
 		t.Error(diff)
 	}
 	got = run(t.Context(), nil, "export", "--prefix", "a", "--endpoints", addr, "--no-leased", "--format", "csv")
-	if got.stdout != "\ufeffkey,value,encoding\na,1,\n" ||
+	if got.stdout != "\ufeffkey,value,encoding,export_row\na,1,,row 1 of 1\n" ||
 		!strings.Contains(got.stderr, "1 key with a lease left out") {
 		t.Errorf("unexpected result: %v", got)
 	}
@@ -137,7 +137,7 @@ func TestExportReplacesAFileOnlyWhenComplete(t *testing.T) {
 		t.Errorf("%q, %v", read(), got)
 	}
 	got := run(t.Context(), nil, "export", "--prefix", "a", link, "--overwrite", "--endpoints", addr, "--format", "csv")
-	if got.code != ExitOK || !strings.Contains(got.stdout, "KEYS") || !strings.HasSuffix(read(), "a,1,\n") {
+	if got.code != ExitOK || !strings.Contains(got.stdout, "KEYS") || !strings.HasSuffix(read(), "row 1 of 1\n") {
 		t.Errorf("%q, %v", read(), got)
 	}
 	if info, err := os.Stat(path); err != nil || info.Mode().Perm() != 0o600 ||

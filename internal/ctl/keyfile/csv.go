@@ -19,6 +19,8 @@ const (
 	keyColumn      = "key"
 	valueColumn    = "value"
 	encodingColumn = "encoding"
+	// numberColumn numbers the rows of an export (numberCell). It comes last, so that a row that is cut off loses it.
+	numberColumn = "export_row"
 
 	asJSON     = "json"
 	asBase64   = "base64"
@@ -27,7 +29,7 @@ const (
 	leasedMark = "leased"
 )
 
-var columns = []string{keyColumn, valueColumn, encodingColumn}
+var columns = []string{keyColumn, valueColumn, encodingColumn, numberColumn}
 
 const headerHint = "the first row must name the columns: key,value or key,value,encoding"
 
@@ -37,8 +39,10 @@ type csvReader struct {
 	source         *limitedReader
 	lineOffset     int // lines of the file before the first line that rows reads
 	header         []string
-	columnIndex    [3]int   // the positions of key, value and encoding in a row; -1 for a missing column
+	columnIndex    [4]int   // the position in a row of each of columns; -1 for a missing column
 	unknownColumns []string // the names of the columns that are ignored
+	headerIsOpen   bool     // the file ends within the header's line
+	tally          rowTally
 }
 
 // limitedReader is a reader that limits the bytes of the next row.
@@ -62,6 +66,9 @@ func (b *limitedReader) Read(p []byte) (int, error) {
 	return n, err
 }
 
+// endsLine reports whether the bytes that were read so far end with a line end.
+func (b *limitedReader) endsLine() bool { return b.lastByte == '\n' || b.lastByte == '\r' }
+
 // newCSVReader finds the header and the separator. autodetect means that the caller did not name the format.
 func newCSVReader(body *bufio.Reader, autodetect bool) (*csvReader, error) {
 	head, _ := body.Peek(peekSize)
@@ -72,6 +79,7 @@ func newCSVReader(body *bufio.Reader, autodetect bool) (*csvReader, error) {
 			continue
 		}
 		prefix := head[:end]
+		r.headerIsOpen = !bytes.HasSuffix(prefix, []byte("\n"))
 		r.lineOffset = bytes.Count(prefix, []byte("\n"))
 		if err := r.mapColumns(names, max(r.lineOffset, 1)); err != nil {
 			return nil, err
@@ -132,7 +140,7 @@ func findHeader(head []byte, comma rune) (names []string, end int) {
 // mapColumns records the indexes of the columns. An unknown column is allowed only if the file has an encoding column.
 // Otherwise it might be a misnamed encoding column, and encoded values would be read as plain text.
 func (r *csvReader) mapColumns(names []string, line int) error {
-	r.header, r.columnIndex = names, [3]int{-1, -1, -1}
+	r.header, r.columnIndex = names, [4]int{-1, -1, -1, -1}
 	hasEncoding := slices.ContainsFunc(names, func(name string) bool { return strings.EqualFold(name, encodingColumn) })
 	for i, name := range names {
 		if name == "" {
@@ -154,10 +162,8 @@ func (r *csvReader) mapColumns(names []string, line int) error {
 	return nil
 }
 
-// hasEncoding reports whether the file has an encoding column.
-func (r *csvReader) hasEncoding() bool {
-	return r.columnIndex[slices.Index(columns, encodingColumn)] >= 0
-}
+// has reports whether the file has one of columns.
+func (r *csvReader) has(column string) bool { return r.columnIndex[slices.Index(columns, column)] >= 0 }
 
 func (r *csvReader) next() (Entry, error) {
 	for {
@@ -182,13 +188,28 @@ func (r *csvReader) next() (Entry, error) {
 // encoding. If row is the last row and has no line end, it returns the first column that row lacks. Otherwise it
 // returns "".
 func (r *csvReader) truncatedColumn(row []string) string {
-	if r.rows.InputOffset() < r.source.total || r.source.lastByte == '\n' || r.source.lastByte == '\r' {
+	if r.rows.InputOffset() < r.source.total || r.source.endsLine() {
 		return ""
 	}
 	return cmp.Or(r.header[min(len(row), len(r.header)):]...)
 }
 
-func (r *csvReader) checkWhole() error { return nil }
+func (r *csvReader) checkWhole() error {
+	if r.headerIsOpen {
+		return newError(0, editedHint, "the file is cut off: it ends within the row that names the columns")
+	}
+	if !r.has(numberColumn) {
+		return nil
+	}
+	if err := r.tally.check(); err != nil {
+		return err
+	}
+	// If columns were moved behind the numbers, only the final newline shows that the last cell is whole.
+	if r.columnIndex[3] < slices.Max(r.columnIndex[:]) && !r.source.endsLine() {
+		return newError(0, editedHint, "the export may be cut off: it ends with neither %s nor a newline", numberColumn)
+	}
+	return nil
+}
 
 func (r *csvReader) readError(err error) error {
 	const hint = `quote a cell with a separator, quotation mark or newline, and double the marks in it: "say ""hi"""`
@@ -207,9 +228,7 @@ func (r *csvReader) readError(err error) error {
 	return err
 }
 
-// entry converts a row to an Entry, and decodes its key and value as the column encoding says. With json, a cell that
-// begins with a quotation mark is a JSON string. With base64 the value is also in base64, and with base64-both so is
-// the key.
+// entry converts a row to an Entry, and counts it.
 func (r *csvReader) entry(row []string, line int) (Entry, error) {
 	for i, cell := range row {
 		if (i >= len(r.header) || r.header[i] == "") && strings.TrimSpace(cell) != "" {
@@ -220,16 +239,24 @@ func (r *csvReader) entry(row []string, line int) (Entry, error) {
 			return Entry{}, newError(line, "save the file as CSV UTF-8", "cell %d is not valid UTF-8", i+1)
 		}
 	}
-	cells := [3]string{}
+	cells := [4]string{}
 	for column, at := range r.columnIndex {
 		switch {
 		case at >= 0 && at < len(row):
 			cells[column] = row[at]
-		case columns[column] != encodingColumn:
+		case columns[column] == keyColumn, columns[column] == valueColumn:
 			return Entry{}, newError(line, "is the file complete? An empty value still needs its separator",
 				"the row ends before its %s", columns[column])
 		}
 	}
+	r.tally.add(cells[3], line)
+	return decodeRow(cells, line)
+}
+
+// decodeRow decodes a key and its value as the column encoding says. cells are in the order of columns. With json, a
+// cell that begins with a quotation mark is a JSON string. With base64 the value is also in base64, and with
+// base64-both so is the key.
+func decodeRow(cells [4]string, line int) (Entry, error) {
 	e := Entry{Key: cells[0], Value: cells[1], Line: line}
 	encoding := strings.ToLower(strings.TrimSpace(cells[2]))
 	if encoding, e.Leased = strings.CutSuffix(encoding, leasedMark); e.Leased {

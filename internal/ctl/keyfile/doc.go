@@ -4,12 +4,13 @@
 // field names of the REST answers and of POST /kv?import. A Writer adds "first":true to the first line and "last":true
 // to the last, so that a Reader notices a file that is cut off. A leased key has "leased":true.
 //
-// In CSV the columns are key, value and encoding:
+// In CSV the columns are key, value and encoding. A Writer adds export_row, with which a Reader notices rows that were
+// lost or added, in whatever order the rows are:
 //
-//	key,value,encoding
-//	config/color,green,
-//	config/code,"""007""",json
-//	config/logo,iVBORw0KGgo=,base64
+//	key,value,encoding,export_row
+//	config/color,green,,row 1
+//	config/code,"""007""",json,row 2
+//	config/logo,iVBORw0KGgo=,base64,row 3 of 3
 //
 // encoding is empty if the cells are plain text. With json, a cell that begins with a quotation mark is a JSON string.
 // That protects text that a spreadsheet would change, such as 007, a date or a formula. With base64 the value is

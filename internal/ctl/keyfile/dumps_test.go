@@ -84,8 +84,8 @@ func TestWriterLeavesNoFormulaAndNoControlCharacter(t *testing.T) {
 	for _, format := range []keyfile.Format{keyfile.CSV, keyfile.JSONLines} {
 		for _, value := range values {
 			var b bytes.Buffer
-			w, err := keyfile.NewWriter(&b, format)
-			testutil.Must(t, err, w.Write(keyfile.Entry{Key: value, Value: value}), w.Flush())
+			w := keyfile.NewWriter(&b, format)
+			testutil.Must(t, w.Write(keyfile.Entry{Key: value, Value: value}), w.Flush())
 			formula := format == keyfile.CSV && regexp.MustCompile(`[;|\t\n][ "]*[=+@-]`).Match(b.Bytes())
 			if formula || strings.ContainsAny(b.String(), "\u202e\u009b\x7f") {
 				t.Errorf("%q is written as %q", value, &b)

@@ -40,7 +40,8 @@ func genEntries() *rapid.Generator[[]Entry] {
 func encodeEntries(t testing.TB, format Format, list []Entry) []byte {
 	t.Helper()
 	var b bytes.Buffer
-	w, err := NewWriter(&b, format)
+	var err error
+	w := NewWriter(&b, format)
 	for _, e := range list {
 		err = errors.Join(err, w.Write(e))
 	}
@@ -110,8 +111,8 @@ func TestWriterOutputIsPlainJSONLinesAndCSV(t *testing.T) {
 		JSONLines: `{"key":"config/color","value":"green","first":true}` + "\n" +
 			`{"key":"config/code","value":"007"}` + "\n" + `{"key":"config/logo","value_base64":"iVBORw=="}` + "\n" +
 			`{"key":"<a>","value":"","last":true}` + "\n",
-		CSV: "\ufeffkey,value,encoding\nconfig/color,green,\n" +
-			"config/code,\"\"\"007\"\"\",json\nconfig/logo,iVBORw==,base64\n<a>,,\n",
+		CSV: "\ufeffkey,value,encoding,export_row\nconfig/color,green,,row 1\n" +
+			"config/code,\"\"\"007\"\"\",json,row 2\nconfig/logo,iVBORw==,base64,row 3\n<a>,,,row 4 of 4\n",
 	} {
 		if got := string(encodeEntries(t, format, list)); got != want {
 			t.Errorf("%s:\n%s\nwant\n%s", format, got, want)

@@ -97,7 +97,7 @@ func (r *Reader) end() error {
 	rows, _ := r.entries.(*csvReader)
 	const asText = " decodes them; --format csv stores them unchanged"
 	switch {
-	case ambiguity == nil, isJSON && (lines.formatIsExplicit || lines.hasTextMark), !isJSON && rows.hasEncoding():
+	case ambiguity == nil, isJSON && (lines.formatIsExplicit || lines.hasTextMark), !isJSON && rows.has(encodingColumn):
 		return io.EOF
 	case isJSON && lines.looksLikeExport && !r.detector.mostlyText():
 		r.warning = ambiguity

@@ -37,10 +37,6 @@ func decodeText(in io.Reader) (r *bufio.Reader, isUTF16 bool, err error) {
 	if err != nil && len(head) == 0 && err != io.EOF {
 		return nil, false, err
 	}
-	if len(head) == 0 {
-		return nil, false, newError(0, "did the program that wrote it fail? Even an empty export has one line",
-			"the file is empty")
-	}
 	for _, n := range binaryFormats {
 		if bytes.HasPrefix(head, []byte(n.begin)) {
 			return nil, false, newError(0, n.hint, "%s", n.detail)
@@ -57,8 +53,12 @@ func decodeText(in io.Reader) (r *bufio.Reader, isUTF16 bool, err error) {
 	return r, isUTF16, checkText(head)
 }
 
-// checkText refuses the encodings and line ends that the parsers would misread. head is the start of the decoded text.
+// checkText refuses an empty text, and the encodings and line ends that the parsers would misread. head is the start of
+// the decoded text.
 func checkText(head []byte) error {
+	if len(head) == 0 {
+		return newError(0, "did the program that wrote it fail? Even an empty export has one line", "the file is empty")
+	}
 	if bytes.IndexByte(head[:min(len(head), 2)], 0) >= 0 {
 		return newError(0, "save the file as UTF-8",
 			"it has a NUL byte at its start: it is UTF-16 without a byte order mark, UTF-32, or not text")

@@ -18,55 +18,72 @@ import (
 type Writer struct {
 	out         *bufio.Writer
 	rows        *csv.Writer // nil for JSON Lines
-	hasLine     bool        // only for JSON Lines
-	pending     *Entry      // only for JSON Lines: the latest key, which is not written yet
+	written     int         // keys, without pending
+	pending     *Entry      // the latest key, which waits until it is known whether it is the last one
 	detector    base64Detector
 	hasTextMark bool // a line ends with textMark, which tells a Reader that the values are not base64
 }
 
 // NewWriter begins a file. The caller must call Flush after the last key.
-func NewWriter(out io.Writer, format Format) (*Writer, error) {
+func NewWriter(out io.Writer, format Format) *Writer {
 	w := &Writer{out: bufio.NewWriterSize(out, 64<<10)}
-	if format != CSV {
-		return w, nil
+	if format == CSV {
+		w.rows = csv.NewWriter(w.out)
 	}
-	// Without a byte order mark, Excel assumes one of its legacy encodings.
-	if _, err := w.out.WriteString("\ufeff"); err != nil {
-		return nil, err
-	}
-	w.rows = csv.NewWriter(w.out)
-	return w, w.rows.Write(columns)
+	return w
 }
+
+// These are the first lines of exports in CSV. Without a byte order mark, Excel assumes one of its legacy encodings.
+const (
+	// plainHeader is all of an export without keys, which thus differs from an export that has lost its rows.
+	plainHeader    = "\ufeff" + keyColumn + "," + valueColumn + "," + encodingColumn + "\n"
+	numberedHeader = "\ufeff" + keyColumn + "," + valueColumn + "," + encodingColumn + "," + numberColumn + "\n"
+)
 
 // Write adds a key.
 func (w *Writer) Write(e Entry) error {
-	if w.rows != nil {
-		cells := csvRow(e)
-		if e.Leased {
-			cells[2] = strings.TrimPrefix(cells[2]+"+"+leasedMark, "+")
-		}
-		return w.rows.Write(cells)
-	}
 	err := w.writePending(false)
 	w.pending = &e
 	return err
 }
 
-// writePending writes the line of the previous key, now that it is known whether that is the last one. A Reader refuses
-// a file whose values all look like base64, because it may be an excerpt of another store's dump. So the first line at
-// which the file would look like that gets textMark.
 func (w *Writer) writePending(isLast bool) error {
 	e := w.pending
-	if w.pending = nil; e == nil {
+	if e == nil {
 		return nil
 	}
+	w.pending = nil
+	w.written++
+	if w.rows != nil {
+		return w.writeRow(e, isLast)
+	}
+	return w.writeLine(e, isLast)
+}
+
+// writeRow writes a key in CSV, and the header before the first key.
+func (w *Writer) writeRow(e *Entry, isLast bool) error {
+	if w.written == 1 {
+		if _, err := w.out.WriteString(numberedHeader); err != nil {
+			return err
+		}
+	}
+	cells := csvRow(*e)
+	if e.Leased {
+		cells[2] = strings.TrimPrefix(cells[2]+"+"+leasedMark, "+")
+	}
+	return w.rows.Write(append(cells, numberCell(w.written, isLast)))
+}
+
+// writeLine writes a key in JSON Lines. A Reader refuses a file whose values all look like base64, because it may be an
+// excerpt of another store's dump. So the first line at which the file would look like that gets textMark.
+func (w *Writer) writeLine(e *Entry, isLast bool) error {
 	line := struct {
 		Key         *string `json:"key,omitempty"`
 		KeyBase64   []byte  `json:"key_base64,omitempty"`
 		Value       *string `json:"value,omitempty"`
 		ValueBase64 []byte  `json:"value_base64,omitempty"`
 		exportMarks
-	}{Key: &e.Key, exportMarks: exportMarks{Leased: e.Leased, First: !w.hasLine, Last: isLast}}
+	}{Key: &e.Key, exportMarks: exportMarks{Leased: e.Leased, First: w.written == 1, Last: isLast}}
 	if !utf8.ValidString(e.Key) {
 		line.Key, line.KeyBase64 = nil, []byte(e.Key)
 	}
@@ -75,7 +92,6 @@ func (w *Writer) writePending(isLast bool) error {
 	} else {
 		line.ValueBase64 = []byte(e.Value)
 	}
-	w.hasLine = true
 	text := jsonLine(line)
 	if !w.hasTextMark {
 		w.detector.add(e)
@@ -102,9 +118,12 @@ func (w *Writer) Flush() error {
 	if err := w.writePending(true); err != nil {
 		return err
 	}
-	if w.rows == nil && !w.hasLine {
-		w.hasLine = true
-		if err := w.out.WriteByte('\n'); err != nil {
+	if w.written == 0 {
+		line := "\n"
+		if w.rows != nil {
+			line = plainHeader
+		}
+		if _, err := w.out.WriteString(line); err != nil {
 			return err
 		}
 	}
@@ -189,9 +208,8 @@ func isSpreadsheetSafe(text string) bool {
 // LooksLikeExport reports whether a file begins like the output of a Writer. It reads no further than the first key.
 func LooksLikeExport(in io.Reader) bool {
 	body := bufio.NewReader(in)
-	header := "\ufeff" + strings.Join(columns, ",") + "\n"
-	head, _ := body.Peek(len(header))
-	if string(head) == header || string(head) == "\n" {
+	head, _ := body.Peek(len(numberedHeader))
+	if string(head) == numberedHeader || strings.HasPrefix(string(head), plainHeader) || string(head) == "\n" {
 		return true
 	}
 	if !strings.HasPrefix(string(head), `{"key":"`) && !strings.HasPrefix(string(head), `{"key_base64":"`) {

@@ -63,10 +63,13 @@ quotation marks is a JSON string. The quotation marks keep spreadsheets from alt
 007, dates and formulas. The encoding base64 means that the value is in base64, and base64-both that
 the key is too. Excel cuts cells at 32,767 characters.
 
-In JSON Lines, the first line has "first":true and the last "last":true, so that import refuses
-a file that is cut off. CSV has no such marks. A leased key has "leased":true, or leased in its
-encoding, and import leaves it out. Keys below values/, locks/ and elections/ are left out unless
---prefix names them.`,
+An export shows whether it is whole, so that import refuses one that is cut off. In JSON Lines, the
+first line has "first":true and the last "last":true. In CSV, a fourth column, export_row, numbers
+the rows, and the last row has their total. You may sort the rows and change values. After you remove
+or add rows, import needs --edited.
+
+A leased key has "leased":true, or leased in its encoding, and import leaves it out. Keys below
+values/, locks/ and elections/ are left out unless --prefix names them.`,
 		Example: `  paxosctl export backup.jsonl
   paxosctl export --prefix config/ config.csv
   paxosctl export | gzip >backup.jsonl.gz
@@ -227,10 +230,7 @@ func (f *exportCmd) write(ctx context.Context, p *cli.Cluster, r *exportResult, 
 	consistency client.ReadOption) error {
 	defer f.noteCatalog()
 	defer f.WarnIfSlow()()
-	w, err := keyfile.NewWriter(out, r.Format)
-	if err != nil {
-		return err
-	}
+	w := keyfile.NewWriter(out, r.Format)
 	opts, err := f.readAnnotations(ctx, p, r, consistency)
 	if err != nil {
 		return err
