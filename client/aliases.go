@@ -56,6 +56,7 @@ type (
 	Operation     = api.Operation
 	Outcome       = api.Outcome
 	Page          = api.Page
+	PastRevision  = api.PastRevision
 	Permission    = api.Permission
 	Place         = api.Place
 	Placed        = api.Placed

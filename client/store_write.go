@@ -305,6 +305,15 @@ func (c *Client) TxnJSON(ctx context.Context, txn json.RawMessage, opts ...Write
 	return w, err
 }
 
+// RevisionBefore finds the revision that lies n revisions before the current one, to read at it or to
+// [Client.Compact] to it. Do not subtract n yourself: an import from etcd makes the store skip revisions.
+func (c *Client) RevisionBefore(ctx context.Context, n uint64, opts ...ReadOption) (r PastRevision, err error) {
+	req := c.readRequest("/revision", opts)
+	req.query.Set("back", number(n))
+	err = c.retry(ctx, req, &r)
+	return r, err
+}
+
 // Compact discards the history before a revision. Reads and watches of older revisions then return
 // [ErrCompacted], and so does Compact if that history is already discarded. Current keys are not
 // affected.

@@ -152,6 +152,14 @@ func (f Freshness) Coverage() (token string, below paxos.Slot) { return f.Sessio
 // Coverage returns the session token and a slot. A read with that token sees all slots below that slot.
 func (c Command) Coverage() (token string, below paxos.Slot) { return c.SessionToken, c.Slot + 1 }
 
+// PastRevision is the answer to GET /revision.
+type PastRevision struct {
+	// Past lies the requested number of revisions before the store's revision. Skipped revisions do not count. If the
+	// history is shorter, Past is the oldest revision that can still be read.
+	Past paxos.Number `json:"past"`
+	Freshness
+}
+
 // Compacted says how much history is left after Client.Compact.
 type Compacted struct {
 	// Revision is the store's revision, and Compacted the oldest one that can still be read.

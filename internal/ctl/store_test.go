@@ -86,8 +86,8 @@ func storeCases(t *testing.T) []storeCase {
 		{ports.Closed(t), "incr a x", ExitUsage, "", "not a whole number"},
 		{serveJSON(t, 200, client.Written{Key: &kv, Count: 3}), "append a x", ExitOK, "3\n", ""},
 		{serveJSON(t, 200, client.Compacted{Revision: 9, Compacted: 5}), "compact 5", ExitOK, "9         5", ""},
-		{serveJSON(t, 200, client.Keys{Freshness: client.Freshness{Revision: 9}}), "compact --keep 10", ExitOK,
-			"9         -", "there is nothing to compact"},
+		{serveJSON(t, 200, client.PastRevision{Past: 1, Freshness: client.Freshness{Revision: 9}}), "compact --keep 10",
+			ExitOK, "9         -", "there is nothing to compact"},
 		{serveJSON(t, 200, client.Leased{Lease: client.Lease{ID: 0xab, TTL: 30000}}), "lease grant 30s -o value",
 			ExitOK, "00000000000000ab\n", ""},
 		{serveJSON(t, 200, client.Leased{Lease: client.Lease{ID: 0xab, TTL: 30000}}),
@@ -123,6 +123,15 @@ func TestOutputOfStoreCommands(t *testing.T) {
 		if got.code != x.code || !strings.Contains(got.stdout, x.out) || !strings.Contains(got.stderr, x.err) ||
 			x.err == "" && got.stderr != "" || x.out == "" && got.stdout != "" {
 			t.Errorf("%s: want exit code %d, %q and %q\n%v", x.line, x.code, x.out, x.err, got)
+		}
+	}
+}
+
+func TestCompactKeepIsRefusedByNodesThatCannotCount(t *testing.T) {
+	for status, kind := range map[int]string{405: "wrong-method", 404: "not-found"} { // a client service, a learner
+		got := run(t.Context(), nil, "compact", "--keep=10", "--endpoints", serveProblem(t, status, kind, "no route"))
+		if got.code != ExitConflict || !strings.Contains(got.stderr, "paxosctl compact REVISION") {
+			t.Errorf("%s: %v", kind, got)
 		}
 	}
 }

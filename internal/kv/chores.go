@@ -57,13 +57,12 @@ func (m *Machine) Chores(now paxos.LogTime, keep History) [][]byte {
 }
 
 // compactable returns the revision to compact to, or 0 if there is no need. It ignores keep.Bytes while the changes of
-// an earlier compaction are still being removed (needsSweep). m.gaps.goBack counts revisions backwards, and leaves out
-// those that an import has skipped.
+// an earlier compaction are still being removed (needsSweep).
 func (m *Machine) compactable(keep History) (revision Revision) {
 	kept := m.keptRevisions()
 	// The extra eighth keeps each write from causing a compaction.
 	if keep.Revisions > 0 && kept > keep.Revisions+keep.Revisions/8 {
-		revision = m.gaps.goBack(m.revision, keep.Revisions)
+		revision = m.revisionBefore(keep.Revisions)
 	}
 	if size := m.HistoryBytes(); keep.Bytes > 0 && size > keep.Bytes && !m.needsSweep() {
 		// The sizes of single revisions are unknown. If all are equal, the revisions that are kept take at most
@@ -73,7 +72,7 @@ func (m *Machine) compactable(keep History) (revision Revision) {
 		if m.full {
 			divisor *= 8
 		}
-		revision = max(revision, m.gaps.goBack(m.revision, kept/divisor))
+		revision = max(revision, m.revisionBefore(kept/divisor))
 	}
 	// Without room, the history before keep.Recent goes first. That may be enough.
 	if keep.Recent != 0 && (m.HistoryBytes() <= keep.Room || m.compacted < keep.Recent || m.needsSweep()) {

@@ -101,6 +101,13 @@ func (list gaps) goBack(last Revision, n uint64) Revision {
 	return last - Revision(n)
 }
 
+// revisionBefore returns the revision that lies n used revisions before the present one, or the oldest revision that
+// can be read if the history is shorter. Every compaction that keeps a number of revisions counts them here.
+func (s *store) revisionBefore(n uint64) Revision {
+	revision := s.gaps.goBack(s.revision, min(n, s.keptRevisions()))
+	return max(revision, s.compacted) // a compaction may have named a skipped revision
+}
+
 // next returns the first used revision above r.
 func (list gaps) next(r Revision) Revision {
 	for _, g := range list {

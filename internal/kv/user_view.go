@@ -61,6 +61,10 @@ func (u UserView) Revision() Revision { return u.view.Revision() }
 // Compacted returns the revision below which the history is gone, or 0 if nothing is compacted.
 func (u UserView) Compacted() Revision { return u.view.Compacted() }
 
+// RevisionBefore returns the revision that lies n revisions before the current one, without counting those that were
+// skipped. If the history is shorter, it returns the oldest revision that can be read.
+func (u UserView) RevisionBefore(n uint64) Revision { return u.view.revisionBefore(n) }
+
 // WatchableFrom returns the first revision from which a span can be watched.
 func (u UserView) WatchableFrom(s Span) Revision { return u.view.WatchableFrom(s) }
 

@@ -19,7 +19,9 @@ func Compact(env *cli.Env) *cobra.Command {
 	cmd := &cobra.Command{
 		Use: "compact REVISION", Short: "Discards the history below a revision.",
 		Long: `Reads and watches of older revisions then fail. Current values stay. Exit code 3: the history was
-already compacted to that revision.`,
+already compacted to that revision.
+
+--keep counts only revisions that exist, not the numbers that an import from etcd has skipped.`,
 		Example: "  paxosctl compact 120\n  paxosctl compact --keep 10000",
 	}
 	cmd.Flags().Uint64Var(&keep, "keep", 0, "keep this many revisions, instead of naming REVISION")
@@ -41,16 +43,15 @@ already compacted to that revision.`,
 			if keep == 0 {
 				return exit.Usagef("--keep 0: the minimum is --keep 1, because the last revision is always kept")
 			}
-			current, err := p.Count(ctx, client.Prefix(""))
+			found, err := oldestToKeep(ctx, p, keep)
 			if err != nil {
 				return err
 			}
 			env.CancelSlowWarning()
-			if uint64(current.Revision) <= keep {
-				env.Note("the store is at revision %d: there is nothing to compact", current.Revision)
-				return printCompacted(env, client.Compacted{Revision: current.Revision})
+			if revision = uint64(found.Past); revision <= 1 {
+				env.Note("the store has at most %s: there is nothing to compact", human.Count(keep, "revision"))
+				return printCompacted(env, client.Compacted{Revision: found.Revision})
 			}
-			revision = uint64(current.Revision) - keep + 1
 		}
 		c, err := p.Compact(ctx, revision)
 		if errors.Is(err, client.ErrCompacted) {
@@ -63,6 +64,19 @@ already compacted to that revision.`,
 		return printCompacted(env, c)
 	})
 	return cmd
+}
+
+// oldestToKeep finds the oldest of the last keep revisions. Only the store knows which revisions it has skipped.
+func oldestToKeep(ctx context.Context, p *cli.Cluster, keep uint64) (client.PastRevision, error) {
+	found, err := p.RevisionBefore(ctx, keep-1)
+	problem, refused := errors.AsType[*client.Problem](err)
+	if refused && (problem.Kind() == "wrong-method" || problem.Kind() == "not-found") {
+		return found, (&exit.Error{Code: exit.Conflict,
+			Err:  errors.New("the node cannot count revisions for --keep: is it of an earlier release?"),
+			Hint: "nothing was compacted; upgrade all nodes, or name the revision: paxosctl compact REVISION",
+		}).Because(err)
+	}
+	return found, err
 }
 
 func printCompacted(env *cli.Env, c client.Compacted) error {

@@ -104,6 +104,7 @@ var routeExamples = map[string]routeExample{
 		status: 409},
 	"PUT /quotas/*key":          {path: "/quotas/none/", body: `{"bytes":"0"}`, status: 400},
 	"DELETE /quotas/*key":       {path: "/quotas/", status: 400, ignoresBody: true},
+	"GET /revision":             {path: "/revision?back=1", status: 200},
 	"GET /quotas":               {path: "/quotas", status: 200},
 	"GET /usage/*key":           {path: "/usage/k", status: 200},
 	"GET /slow":                 {path: "/slow", status: 200},

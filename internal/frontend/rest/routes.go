@@ -120,6 +120,7 @@ func storeRoutes(g routes.Groups, w *writes.Server, reads *relay.Relay, getRespo
 type stateReader interface {
 	GetKV(*gin.Context) error
 	GetChanges(*gin.Context) error
+	GetRevision(*gin.Context) error
 	GetUsage(*gin.Context) error
 	GetQuotas(*gin.Context) error
 	GetRead(*gin.Context) error
@@ -142,6 +143,7 @@ func readRoutes(g routes.Groups, h stateReader) {
 	g.User.GET("/kv/*key", h.GetKV, storeio.RangeParameters...)
 	g.User.GET("/changes/*key", h.GetChanges,
 		append([]string{"start", "prefix", "end", "limit"}, storeio.ReadParameters...)...)
+	g.User.GET("/revision", h.GetRevision, append([]string{"back"}, storeio.ReadParameters...)...)
 	g.User.GET("/usage/*key", h.GetUsage, append([]string{"limit"}, storeio.ReadParameters...)...)
 	g.User.GET("/quotas", h.GetQuotas, storeio.ReadParameters...)
 	g.User.GET("/read", h.GetRead,

@@ -42,3 +42,17 @@ func (s *Server) GetChanges(c *gin.Context) error {
 	}
 	return storeio.Reply(c, http.StatusOK, out)
 }
+
+// GetRevision answers GET /revision: the revision that lies a number of revisions before the current one.
+func (s *Server) GetRevision(c *gin.Context) error {
+	back, err := httpio.Number(c, "back", 0)
+	if err != nil {
+		return err
+	}
+	view, fresh, err := s.state(c)
+	if err != nil {
+		return err
+	}
+	past := paxos.Number(view.RevisionBefore(back))
+	return storeio.Reply(c, http.StatusOK, api.PastRevision{Past: past, Freshness: fresh})
+}

@@ -32,6 +32,14 @@ func (r *Relay) GetChanges(c *gin.Context) error {
 	return r.forwardRead(c)
 }
 
+// GetRevision forwards GET /revision.
+func (r *Relay) GetRevision(c *gin.Context) error {
+	if _, err := httpio.Number(c, "back", 0); err != nil {
+		return err
+	}
+	return r.forwardRead(c)
+}
+
 // GetUsage forwards GET /usage.
 func (r *Relay) GetUsage(c *gin.Context) error {
 	if _, _, err := r.ParseUsage(c); err != nil {
