@@ -17,7 +17,7 @@ func (c *Client) RemoveQuota(ctx context.Context, prefix string, opts ...WriteOp
 	return w, c.write(ctx, writeRequest(http.MethodDelete, "/quotas/"+escapeKey(prefix), nil, opts), &w)
 }
 
-// Quotas lists the quotas whose keys the caller may read.
+// Quotas lists the quotas that the caller may read or is bound by, and the room that the store has left.
 func (c *Client) Quotas(ctx context.Context, opts ...ReadOption) (q Quotas, err error) {
 	return q, c.retry(ctx, c.readRequest("/quotas", opts), &q)
 }

@@ -270,6 +270,8 @@ type Leased struct {
 // Leases lists leases.
 type Leases struct {
 	Leases []LeaseID `json:"leases"`
+	// LogTime is the clock by which leases expire, at the last applied command. Release 7 omits it.
+	LogTime paxos.Number `json:"log_time_ms,omitempty"`
 	Freshness
 }
 

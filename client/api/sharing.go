@@ -43,6 +43,15 @@ func (q QuotaUsage) Percent() int {
 // Quotas is the answer to GET /quotas.
 type Quotas struct {
 	Quotas []QuotaUsage `json:"quotas"`
+	Room   *Room        `json:"room,omitempty"` // nil from release 7
+}
+
+// Room is how many more bytes the whole store can take. History that gives way to new keys counts as free.
+type Room struct {
+	Memory paxos.Number `json:"memory_bytes"`
+	Disk   paxos.Number `json:"disk_bytes"` // counts only once the values are on disk
+	// Values says where the values are: in "memory", on "disk", or "auto", which is in memory until they are large.
+	Values string `json:"values"`
 }
 
 // NamedUsage is the usage of a key, or of a folder: a prefix that ends with a slash.

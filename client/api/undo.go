@@ -8,6 +8,8 @@ import "paxos/paxos"
 type RestoreOp struct {
 	Key []byte `json:"key_base64"`
 	RestoredValue
+	// TTL, if not 0, is the key's time to live in milliseconds. It excludes Lease.
+	TTL paxos.Number `json:"ttl_ms,omitempty"`
 	// SeenAt is the store's revision at which the caller saw that the key had the revision Mod. The command fails if
 	// the key was deleted after that.
 	SeenAt paxos.Number `json:"seen_at,omitempty"`

@@ -49,6 +49,14 @@ func (i *Importer) Put(k KeyValue) error {
 	return nil
 }
 
+// Mod returns the revision with which Put has set a key, or 0.
+func (i *Importer) Mod(key string) Revision {
+	if c := i.view.get(key); c != nil {
+		return c.mod
+	}
+	return 0
+}
+
 // Delete removes a key that Put has set.
 func (i *Importer) Delete(key string) { trees.Of(i.view.keys).Delete(keyPivot(key)) }
 

@@ -142,6 +142,12 @@ func (v *View) Lease(id LeaseID) (info LeaseInfo, ok bool) {
 	return info, true
 }
 
+// IsTimeToLive reports whether a lease is the time to live of a put, and was not granted by itself.
+func (v *View) IsTimeToLive(id LeaseID) bool {
+	l := v.lease(id)
+	return l != nil && l.origin == byPut
+}
+
 // Leases returns the ids of all leases, in order.
 func (v *View) Leases() []LeaseID {
 	ids := make([]LeaseID, 0, trees.Of(v.leases).Len())

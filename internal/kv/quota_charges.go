@@ -98,8 +98,8 @@ func (s *step) historyBytes() (n int) {
 
 // checkCharges returns the result of a command that a quota refuses, or nil.
 func (m *Machine) checkCharges() *Result {
-	for i := range m.charges {
-		if fail := m.checkGrowth(&m.charges[i]); fail != nil {
+	for _, c := range m.charges {
+		if fail := m.quotas[c.index].CheckGrowth(m.accounts[c.index].Usage, c.Usage); fail != nil {
 			return &Result{Failure: fail}
 		}
 	}
@@ -126,20 +126,19 @@ func (r *Result) Pause() (prefix string, ms int, ok bool) {
 	return r.Responses[0].KVs[0].Key, r.Responses[0].Count, true
 }
 
-// checkGrowth returns a failure if a charge makes its prefix grow beyond the quota.
-func (t *quotaTable) checkGrowth(c *quotaCharge) *Failure {
-	q, used := &t.quotas[c.index], t.accounts[c.index].Usage
+// CheckGrowth returns a failure if a write that adds to what is used makes the prefix grow beyond the quota.
+func (q *Quota) CheckGrowth(used, added Usage) *Failure {
 	limit := q.Bytes
-	if c.Keys <= 0 {
+	if added.Keys <= 0 {
 		limit = q.Bytes * overwritePercent / 100
 	}
 	switch {
-	case c.Keys > 0 && q.Keys > 0 && used.Keys+c.Keys > q.Keys:
+	case added.Keys > 0 && q.Keys > 0 && used.Keys+added.Keys > q.Keys:
 		return failure(FailQuota, "the quota %s allows %d keys below %.100q: there are %d, and the write adds %d",
-			q.Label, q.Keys, q.Prefix, used.Keys, c.Keys)
-	case c.Bytes > 0 && used.Bytes+c.Bytes > limit:
+			q.Label, q.Keys, q.Prefix, used.Keys, added.Keys)
+	case added.Bytes > 0 && used.Bytes+added.Bytes > limit:
 		return failure(FailQuota, "the quota %s allows %d bytes below %.100q: %d are used, and the write adds %d",
-			q.Label, q.Bytes, q.Prefix, used.Bytes, c.Bytes)
+			q.Label, q.Bytes, q.Prefix, used.Bytes, added.Bytes)
 	}
 	return nil
 }

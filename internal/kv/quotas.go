@@ -101,10 +101,11 @@ func (t *quotaTable) Quotas() iter.Seq[QuotaUsage] {
 	}
 }
 
-// Quotas returns the quotas whose keys the user may read.
+// Quotas returns the quotas whose keys the user may read, and those that bind the user, who may write one of their
+// keys. A refused write would show the same numbers.
 func (u UserView) Quotas() []QuotaUsage {
 	return slices.DeleteFunc(slices.Collect(u.view.Quotas()), func(q QuotaUsage) bool {
-		return u.caller.checkAccess(MayRead, Prefix(q.Prefix)) != nil
+		return u.caller.checkAccess(MayRead, Prefix(q.Prefix)) != nil && !u.caller.mayWriteAny(Prefix(q.Prefix))
 	})
 }
 

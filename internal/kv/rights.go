@@ -93,6 +93,17 @@ func (c caller) hasAccess(access Access, s Span) bool {
 	}
 }
 
+// mayWriteAny reports whether a role of the caller may write some key of a span.
+func (c caller) mayWriteAny(s Span) bool {
+	overlaps := func(right Span) bool { return s.has(right.Key) || right.has(s.Key) }
+	for _, r := range c.roles {
+		if slices.ContainsFunc(r.write, overlaps) {
+			return true
+		}
+	}
+	return false
+}
+
 // mayUseLease returns nil if the caller may renew or revoke a lease, or attach a key to it. That needs the right to
 // write all of the lease's keys. It checks one key in each span of the caller's rights, and then skips to the end of
 // that span, so a lease with many keys does not slow down its puts. It checks annotations one by one. A lease

@@ -1,9 +1,12 @@
 package kv
 
 import (
+	"cmp"
+	"math"
+	"slices"
+
 	"paxos/internal/base/trees"
 	"paxos/paxos"
-	"slices"
 )
 
 // Room compares the bytes that a state uses with the limit, either of the learners' memory or of their disks.
@@ -47,6 +50,36 @@ func (v *View) TightestRoom() Room {
 		return disk
 	}
 	return memory
+}
+
+// FreeRoom returns how many more bytes fit into the learners' memory and onto their disks, or 0 and 0 if the state is
+// full. own is the caller's limit, which applies until the log has one.
+func (u UserView) FreeRoom(own Limit) (memory, disk int) {
+	free := func(r Room, ownBytes int) int {
+		if u.view.compacts() {
+			r.Used -= r.History
+		}
+		return max(cmp.Or(r.Limit, ownBytes, math.MaxInt)-r.Used, 0)
+	}
+	if u.view.full {
+		return 0, 0
+	}
+	return free(u.view.MemoryRoom(), own.Bytes), free(u.view.DiskRoom(), own.DiskBytes)
+}
+
+// Footprint is the room that keys take, in bytes.
+type Footprint struct {
+	InMemory int // of memory, while the values are in memory
+	Names    int // of memory, once the values are on disk
+	OnDisk   int // of the disk, once the values are there
+}
+
+// Add adds the room that a key takes, or subtracts it if sign is -1.
+func (f *Footprint) Add(sign, keyBytes, valueBytes int) {
+	const fixed = changeHeap + keyEntryHeap + deletionHeap
+	f.InMemory += sign * (fixed + allocationSize(keyBytes+valueBytes))
+	f.Names += sign * (fixed + 2*locationHeap + allocationSize(keyBytes))
+	f.OnDisk += sign * (changeOverhead + keyBytes + valueBytes)
 }
 
 // Values are worth moving to disk once they take moveBytes, or half of the state's limit. If their mean size is below

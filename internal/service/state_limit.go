@@ -28,6 +28,11 @@ type stateLimit struct {
 	shortage            string       // why the reserve is not free, or ""; the leader then refuses writes
 }
 
+// ownLimit returns the sizes in own to a goroutine outside the loop.
+func (l *stateLimit) ownLimit() kv.Limit {
+	return kv.Limit{Bytes: int(l.ownMemory.Load()), DiskBytes: int(l.ownDisk.Load())}
+}
+
 func (l *stateLimit) isFull() bool { return l.cause.Load() != nil }
 
 // why returns the cause of a full state and the remedy, or "".

@@ -119,6 +119,7 @@ func (n *storeNode) start() (err error) {
 		// can list the lost values (Losses) and send one in (Supply). ValueAdvice is the hint on how to do that.
 		n.Reader.Losses = func() api.Losses { return n.stateMachine.losses(n.stateMachine.packs.Lost()) }
 		n.Reader.Supply, n.Shared.ValueAdvice = n.stateMachine.packs.Supply, n.valueAdvice
+		n.Reader.OwnLimit = n.stateMachine.limit.ownLimit
 		n.guardRights() // after a restart, serve only operators until revoked rights are revoked again
 		n.Loop.AfterTurns(n.observeAncestors)
 		n.process.reader.Store(n.Reader)

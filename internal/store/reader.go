@@ -27,6 +27,8 @@ type Reader struct {
 	OnQuorumRead func(took time.Duration, answered bool)
 	// LogTime estimates the current log time. Call it in the loop.
 	LogTime func() paxos.LogTime
+	// OwnLimit returns this learner's limit on the state.
+	OwnLimit func() kv.Limit
 	// Losses lists the lost values; call it in the loop. Supply repairs lost values (see packs.Shelf.Supply).
 	Losses func() api.Losses
 	Supply func(value string) (repaired int)
@@ -44,6 +46,7 @@ type Reader struct {
 func NewReader(n *Node, m *kv.Machine) *Reader {
 	r := &Reader{Node: n, Machine: m, Watches: &WatchLimit{Budget: &n.Budget}, LogTime: n.Learner.LogTime}
 	r.Losses, r.Supply = func() api.Losses { return api.Losses{} }, func(string) int { return 0 }
+	r.OwnLimit = func() kv.Limit { return kv.Limit{} }
 	r.linearizable = serve.NewGatherer(n.Node, r.appendQuestions, refuseLookups)
 	r.linearizable.HoldsAll = true
 	r.waiters.New = newLookupWaiter

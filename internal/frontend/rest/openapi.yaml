@@ -332,6 +332,27 @@ paths:
         default: {$ref: '#/components/responses/Refusal'}
       x-problems: [bad-request, burnt, compacted, confirmed, disk-full, future-revision, key-reused, late, not-applied, permission-denied, session_expired, stopping, stuck, too-large, too-many-keys, too-many-logins, unauthenticated, unknown, value-lost]
   /revision:
+    get:
+      operationId: getPastRevision
+      tags: [keys]
+      summary: The revision that lies a number of revisions before the current one
+      x-roles: [learner, client]
+      parameters:
+        - {name: back, in: query, schema: {type: integer, format: int64}, description: "how many revisions to go back; skipped ones do not count"}
+        - {$ref: '#/components/parameters/consistency'}
+        - {$ref: '#/components/parameters/max_age'}
+        - {$ref: '#/components/parameters/session_token'}
+        - {$ref: '#/components/parameters/timeout'}
+        - {$ref: '#/components/parameters/SessionTokenParameter'}
+      security: [{}, {basic: []}, {bearer: []}]
+      responses:
+        "200":
+          description: "it was done"
+          content: {application/json: {schema: {$ref: '#/components/schemas/PastRevision'}}}
+        "401": {$ref: '#/components/responses/Unauthenticated'}
+        "403": {$ref: '#/components/responses/Denied'}
+        default: {$ref: '#/components/responses/Refusal'}
+      x-problems: [bad-request, no-answer, no-learner, no-quorum, not-applied-yet, overloaded, permission-denied, stopping, stuck, too-large, too-many-logins, unauthenticated]
     post:
       operationId: raiseRevision
       tags: [keys]
@@ -837,7 +858,7 @@ paths:
     get:
       operationId: listQuotas
       tags: [quotas]
-      summary: The quotas whose keys the caller may read, and their use
+      summary: The quotas that the caller may read or is bound by, their use, and the room of the store
       x-roles: [learner, client]
       parameters:
         - {$ref: '#/components/parameters/consistency'}
@@ -2785,6 +2806,8 @@ components:
         node: {type: string}
         role: {type: string}
         cluster: {type: string}
+        ancestors: {type: array, items: {type: string}, description: "at a learner or a client service: the clusters from which this one descends by restores and recoveries, newest first"}
+        ancestors_pending: {type: boolean, description: whether the node does not know the ancestors yet}
         acceptors: {type: array, items: {type: string}}
         status: {type: string}
         why: {type: string}
@@ -3058,6 +3081,7 @@ components:
       type: object
       properties:
         leases: {type: array, items: {$ref: '#/components/schemas/LeaseID'}}
+        log_time_ms: {$ref: '#/components/schemas/Number'}
         revision: {$ref: '#/components/schemas/Number'}
         applied_watermark: {$ref: '#/components/schemas/Number'}
         consistency: {type: string}
@@ -3102,6 +3126,7 @@ components:
         value_base64: {type: string, contentEncoding: base64}
         lease: {type: string}
         mod_revision: {$ref: '#/components/schemas/Number'}
+        ttl_ms: {$ref: '#/components/schemas/Number'}
         seen_at: {$ref: '#/components/schemas/Number'}
         annotation:
           type: object
@@ -3136,6 +3161,13 @@ components:
               bytes: {$ref: '#/components/schemas/Number'}
               keys: {$ref: '#/components/schemas/Number'}
               used: {$ref: '#/components/schemas/Usage'}
+        room:
+          type: object
+          description: how many more bytes the whole store can take
+          properties:
+            memory_bytes: {$ref: '#/components/schemas/Number'}
+            disk_bytes: {$ref: '#/components/schemas/Number'}
+            values: {enum: [auto, disk, memory]}
     UsageReport:
       type: object
       properties:
@@ -3184,6 +3216,17 @@ components:
       properties:
         above: {$ref: '#/components/schemas/Number'}
         prefixes_base64: {type: array, items: {type: string, contentEncoding: base64}}
+    PastRevision:
+      type: object
+      properties:
+        past: {$ref: '#/components/schemas/Number'}
+        revision: {$ref: '#/components/schemas/Number'}
+        applied_watermark: {$ref: '#/components/schemas/Number'}
+        consistency: {type: string}
+        age_ms: {type: integer}
+        not_caught_up: {type: boolean}
+        learner: {type: string}
+        session_token: {type: string}
     LastChanges:
       type: object
       properties:

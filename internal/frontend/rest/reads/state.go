@@ -11,6 +11,7 @@ import (
 	"paxos/internal/store"
 	"paxos/internal/store/storehttp"
 	"paxos/internal/store/storeio"
+	"paxos/paxos"
 )
 
 // GetLeases answers GET /lease.
@@ -19,15 +20,8 @@ func (s *Server) GetLeases(c *gin.Context) error {
 	if err != nil {
 		return err
 	}
-	return ReplyLeases(c, view.Leases(), fresh)
-}
-
-// ReplyLeases writes the answer to GET /lease.
-func ReplyLeases(c *gin.Context, ids []kv.LeaseID, fresh api.Freshness) error {
-	if ids == nil {
-		ids = []kv.LeaseID{}
-	}
-	return storeio.Reply(c, http.StatusOK, api.Leases{Leases: ids, Freshness: fresh})
+	return storeio.Reply(c, http.StatusOK,
+		api.Leases{Leases: view.Leases(), LogTime: paxos.Number(view.Time()), Freshness: fresh})
 }
 
 // GetLease answers GET /lease/ID.

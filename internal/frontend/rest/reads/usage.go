@@ -9,17 +9,23 @@ import (
 	"paxos/internal/kv"
 	"paxos/internal/node/httpio"
 	"paxos/internal/store"
+	"paxos/internal/store/storeconfig"
 	"paxos/internal/store/storeio"
 	"paxos/paxos"
 )
 
-// GetQuotas answers GET /quotas: the quotas whose keys the caller may read.
+// GetQuotas answers GET /quotas: the quotas that concern the caller, and the room that the store has left.
 func (s *Server) GetQuotas(c *gin.Context) error {
 	view, _, err := s.state(c)
 	if err != nil {
 		return err
 	}
-	out := api.Quotas{Quotas: []api.QuotaUsage{}}
+	memory, disk := view.FreeRoom(s.reader.OwnLimit())
+	out := api.Quotas{Quotas: []api.QuotaUsage{},
+		Room: &api.Room{Memory: paxos.Number(memory), Disk: paxos.Number(disk), Values: s.reader.Settings.Values}}
+	if view.OnDisk() {
+		out.Room.Values = storeconfig.ValuesOnDisk
+	}
 	for _, q := range view.Quotas() {
 		out.Quotas = append(out.Quotas, api.QuotaUsage{Prefix: q.Prefix, Used: usageOf(q.Usage),
 			Quota: api.Quota{Label: q.Label, Bytes: paxos.Number(q.Bytes), Keys: paxos.Number(q.Keys)}})

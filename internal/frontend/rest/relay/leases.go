@@ -15,20 +15,8 @@ import (
 	"paxos/internal/store/storeio"
 )
 
-// GetLeases answers GET /lease.
-func (r *Relay) GetLeases(c *gin.Context) error {
-	return r.queryOrForward(c, func(ctx context.Context, read store.Read) error {
-		a, err := r.Learners.Query(ctx, read, &query.Query{Kind: query.Leases})
-		if err != nil {
-			return err
-		}
-		ids := make([]kv.LeaseID, len(a.Leases))
-		for i := range ids {
-			ids[i] = a.Leases[i].ID
-		}
-		return reads.ReplyLeases(c, ids, storeio.WriteSource(c.Writer.Header(), a.Source))
-	})
-}
+// GetLeases forwards GET /lease.
+func (r *Relay) GetLeases(c *gin.Context) error { return r.forwardRead(c) }
 
 // GetLease answers GET /lease/ID.
 func (r *Relay) GetLease(c *gin.Context) error {

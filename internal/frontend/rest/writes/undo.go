@@ -24,6 +24,7 @@ func (s *Server) newRestore(call store.Call, r *api.RestoreOp) (*pendingCommand,
 	}
 	var t kv.Flat
 	addRestored(&t.Txn, key, &r.RestoredValue)
+	t.Then[0].Put.TTL = paxos.LogTime(r.TTL)
 	// The caller saw the key at revision SeenAt. It must not have been deleted since then.
 	if r.SeenAt != 0 {
 		t.If = append(t.If, kv.Compare{Span: kv.Span{Key: key}, Target: kv.TargetDeletion, Relation: kv.Less,
