@@ -91,7 +91,7 @@ func TestExportWithoutKeysKeepsAFileThatHasKeys(t *testing.T) {
 		}
 		saved, err := os.ReadFile(name)
 		testutil.Must(t, err)
-		for flag, cause := range map[string]string{"--prefix=confg/": "with confg/", "--no-leased": "no key"} {
+		for flag, cause := range map[string]string{"--prefix=confg/": "with confg/", "--prefix=": "no key"} {
 			got := export(empty, flag, name)
 			now, err := os.ReadFile(name)
 			testutil.Must(t, err)
@@ -113,7 +113,8 @@ func TestExportInCSVIsNotImportedWithoutItsLastRow(t *testing.T) {
 	export := run(t.Context(), nil, "export", "--format=csv", "--endpoints", addr)
 	cut, _, found := strings.Cut(export.stdout, "b,2,")
 	got := run(t.Context(), strings.NewReader(cut), "import", "-", "--dry-run", "--endpoints", addr)
-	if !found || got.code != ExitUsage || !strings.Contains(got.stderr, "cut off") {
+	if !found || got.code != ExitUsage || !strings.Contains(got.stderr, "cut off") ||
+		!strings.Contains(got.stderr, "--edited") {
 		t.Errorf("%q: %v", cut, got)
 	}
 }

@@ -39,7 +39,7 @@ func TestImportedDumpsKeepTheirMeaning(t *testing.T) {
 	sb.writeFile("before.json", `[{"key":"zero","flags":42,"value":""}]`)
 	sb.writeFile("after.json", `[{"key":"zero","flags":0,"value":""}]`)
 	sb.runLine(ExitOK, "import before.json")
-	sb.runLine(ExitOK, "import after.json")
+	sb.runLine(ExitOK, "import after.json --overwrite")
 	sb.runLine(ExitUsage, "import consul.json", "--format consul")
 	sb.runLine(ExitOK, "import consul.json --format consul")
 	sb.runLine(ExitUsage, "import piece.json", "--format etcd")

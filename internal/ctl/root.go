@@ -179,7 +179,7 @@ plugin kubectl paxos, and --kube is the default.`,
 			inspect.Responses(env)},
 		"keys": {keys.Put(env), keys.Get(env), keys.Del(env), keys.CAS(env), keys.Incr(env), keys.Append(env),
 			keys.Txn(env), keys.Watch(env), keys.Compact(env), auth.Usage(env),
-			transfer.Export(env), transfer.Import(env, backup.LoadEtcd)},
+			transfer.Export(env), transfer.Import(env)},
 		"leases": {keys.Lease(env), keys.Lock(env), keys.Elect(env), keys.Service(env)},
 		"nodes": {member.Init(env), backup.Restore(env), inspect.Status(env), inspect.Explain(env), inspect.Leader(env),
 			inspect.Members(env), member.Command(env),
@@ -221,7 +221,7 @@ var flagHints = map[string]string{
 	"i":                "paxosctl txn prompts for its parts on a terminal",
 	"interactive":      "paxosctl txn prompts for its parts on a terminal",
 	"to-prefix":        "paxosctl import takes --to-prefix, also with etcd's snapshot",
-	"anew":             "restore --prefix compares again whenever it is repeated; --overwrite writes keys that differ",
+	"anew":             "import and restore --prefix compare again when repeated; --overwrite writes keys that differ",
 }
 
 // clusterFlags select the cluster. The value reports whether the flag takes an argument.

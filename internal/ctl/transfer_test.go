@@ -57,16 +57,11 @@ func TestExportReadsOneRevision(t *testing.T) {
 	if got.code != ExitOK || got.stdout != `{"key":"a","value":"1","first":true}`+"\n"+
 		`{"key":"b","value_base64":"/w==","leased":true,"last":true}`+"\n" ||
 		!strings.Contains(got.stderr, "2 keys as of revision 7 in ") ||
-		!strings.Contains(got.stderr, "this includes 1 key with a lease") {
+		!strings.Contains(got.stderr, "the export includes 1 key with a lease") {
 		t.Errorf("unexpected result: %v", got)
 	}
 	if diff := cmp.Diff([]string{"session 07", "p session 07"}, requests()); diff != "" {
 		t.Error(diff)
-	}
-	got = run(t.Context(), nil, "export", "--prefix", "a", "--endpoints", addr, "--no-leased", "--format", "csv")
-	if got.stdout != "\ufeffkey,value,encoding,export_row\na,1,,row 1 of 1\n" ||
-		!strings.Contains(got.stderr, "1 key with a lease left out") {
-		t.Errorf("unexpected result: %v", got)
 	}
 }
 
@@ -170,7 +165,7 @@ func TestImportSendsNoRequestForAnInvalidFile(t *testing.T) {
 		{"a variable that is not set", lines(a), "--to-prefix=", "is a variable not set?"},
 		{"half a line", a + "\n" + b[:9], "", "line 2: the JSON ends too early"},
 		{"another format", lines(a), "--format csv", "line 1: no row names the columns"},
-		{"an unknown format", lines(a), "--format xml", `--format "xml" is neither jsonl nor csv`},
+		{"an unknown format", lines(a), "--format xml", "it is not one of jsonl, csv"},
 	} {
 		got := run(t.Context(), strings.NewReader(x.text),
 			append([]string{"import", "-", "--endpoints", ports.Closed(t)}, strings.Fields(x.flags)...)...)
@@ -190,45 +185,5 @@ func TestImportSendsNoRequestForAnInvalidFile(t *testing.T) {
 	if got := run(t.Context(), strings.NewReader(a), "import", "-", "--prefix", "typo/"); got.code != ExitNotFound ||
 		!strings.Contains(got.stderr, "begins with typo/") {
 		t.Errorf("unexpected result: %v", got)
-	}
-}
-
-// The limits are settings of the cluster's nodes, so import asks them with transactions that write nothing.
-func TestImportChecksLimitsBeforeItWrites(t *testing.T) {
-	var lock sync.Mutex
-	var keys []string
-	refuse := func(w http.ResponseWriter) {
-		w.Header().Set("Content-Type", "application/problem+json")
-		w.WriteHeader(http.StatusRequestEntityTooLarge)
-		_ = json.NewEncoder(w).Encode(client.Problem{Type: "urn:paxos:too-large",
-			Detail: "the value has 6 bytes, at most 5 are allowed"})
-	}
-	addr := startServer(t, func(w http.ResponseWriter, r *http.Request) {
-		if r.Header.Get("Upgrade") != "" {
-			w.WriteHeader(http.StatusBadRequest)
-			return
-		}
-		if r.URL.Path == "/kv" { // the restore command has a limit of its own
-			refuse(w)
-			return
-		}
-		lock.Lock()
-		defer lock.Unlock()
-		keys = append(keys, r.Header.Get("Idempotency-Key"))
-		var txn client.Txn
-		if err := json.NewDecoder(r.Body).Decode(&txn); err != nil || len(txn.Then) > 0 || len(txn.If) != 2 {
-			t.Errorf("%+v, %v", txn, err)
-		}
-		if value := txn.If[1].Value; value != nil && len(*value) > 5 {
-			refuse(w)
-			return
-		}
-		_ = json.NewEncoder(w).Encode(client.Written{})
-	})
-	file := "key,value\na,1\nb,123456\nc,2\n"
-	got := run(t.Context(), strings.NewReader(file), "import", "-", "--endpoints", addr)
-	if got.code != ExitUsage || !strings.Contains(got.stderr,
-		"line 3: the value has 6 bytes, at most 5 are allowed; nothing was imported") || len(keys) != 2 {
-		t.Errorf("%q: %v", keys, got)
 	}
 }

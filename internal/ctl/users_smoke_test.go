@@ -32,8 +32,7 @@ func TestUsersImportBackUpAndRestore(t *testing.T) {
 		"import DIR/keys", "backup DIR/backup", "login ann --password-file DIR/password"} {
 		check(ExitOK, line, "")
 	}
-	check(ExitOK, "import DIR/keys", "") // ann may only write, and root has imported the same keys
-	check(ExitDenied, "import DIR/keys --prefix app/ --to-prefix other/", "once you have permission to write")
+	check(ExitOK, "import DIR/keys --overwrite", "") // ann may only write
 	check(ExitDenied, "backup DIR/other", "needs the role root")
 	check(ExitOK, "login ann --password-file DIR/password --ttl 1s", "")
 	sb.runUntil(ExitDenied, "put", "app/k", "2") // an expired login must not fall back to the operator

@@ -4,6 +4,7 @@ package cluster
 
 import (
 	"bytes"
+	"cmp"
 	"crypto/sha256"
 	"fmt"
 	"io"
@@ -97,7 +98,7 @@ func TestImportFromEtcdEndsOnlyTheWatchesOfItsPrefix(t *testing.T) {
 	}, "--history-revisions=100")
 }
 
-// etcdSnapshot writes a file in etcd's format.
+// etcdSnapshot writes a snapshot of etcd with a few keys.
 func (c *driver) etcdSnapshot() string {
 	keys := kv.NewImporter()
 	c.must(keys.Grant(etcdLease, 30_000, 30_000))
@@ -105,7 +106,13 @@ func (c *driver) etcdSnapshot() string {
 	c.must(keys.Put(kv.KeyValue{Key: "/registry/taken", Value: "v", Create: 5, Mod: 5, Version: 1, Lease: 1}))
 	c.must(keys.Put(kv.KeyValue{Key: "/elsewhere", Value: "v", Create: 2, Mod: 2, Version: 1}))
 	c.must(keys.Put(kv.KeyValue{Key: "/registry/event", Value: "v", Create: 3, Mod: 3, Version: 1, Lease: etcdLease}))
+	c.must(keys.Put(kv.KeyValue{Key: "/registry/next", Value: "v", Create: 6, Mod: 6, Version: 1, Lease: etcdLease}))
 	c.must(keys.Put(kv.KeyValue{Key: "/registry/pod", Value: "v", Create: 4, Mod: 6000, Version: 2}))
+	return c.writeEtcdSnapshot(keys)
+}
+
+// writeEtcdSnapshot writes keys to a file in etcd's format.
+func (c *driver) writeEtcdSnapshot(keys *kv.Importer) string {
 	view, _ := keys.Finish(etcdRevision)
 	var state, content bytes.Buffer
 	_, err := view.WriteTo(&state)
@@ -137,7 +144,7 @@ func TestImportFromEtcdsSnapshotKeepsLeases(t *testing.T) {
 		c.wantOutput(line+" --user app --password-file "+c.passwordFile("secret"), exit.Denied, "only root")
 		c.wantOutput("get app/pod", exit.NotFound)
 		c.wantOutput("lease grant 1h", exit.OK, kv.LeaseID(1).String())
-		c.mustCtl(line + " --anew")
+		c.mustCtl(line)
 		c.wantOutput("get app/taken", exit.OK, "v")
 		c.cluster.Sleep(20 * time.Second)
 		c.wantOutput("get -o json app/event", exit.OK, kv.LeaseID(etcdLease).String())
@@ -146,6 +153,30 @@ func TestImportFromEtcdsSnapshotKeepsLeases(t *testing.T) {
 		c.wantOutput("get app/taken", exit.NotFound)
 		c.wantOutput("get app/pod", exit.OK, "v")
 		c.wantOutput("get /elsewhere", exit.NotFound)
+	})
+}
+
+func TestImportsOfOneSnapshotShareNoLease(t *testing.T) {
+	runWithoutTLS(t, func(t *testing.T, c *driver) {
+		line := "import " + c.etcdSnapshot() + " --prefix /registry/ --to-prefix "
+		leaseOf := func(key string) kv.LeaseID { return *cmp.Or(c.getKey(key).Lease, new(kv.LeaseID)) }
+		c.mustCtl(line + "a/")
+		c.mustCtl(line + "b/")
+		second := leaseOf("b/event")
+		if leaseOf("a/event") != etcdLease || second == etcdLease || second == 0 {
+			t.Fatalf("the tenants have the leases %v and %v", leaseOf("a/event"), second)
+		}
+		for prefix, want := range map[string]kv.LeaseID{"a/": etcdLease, "b/": second} { // each import is resumed
+			c.mustCtl("del " + prefix + "event")
+			if c.mustCtl(line + prefix); leaseOf(prefix+"event") != want {
+				t.Errorf("%sevent has the lease %v, want %v", prefix, leaseOf(prefix+"event"), want)
+			}
+		}
+		before := c.revision()
+		c.mustCtl("put a/pod newer")
+		if c.wantOutput(line+"a/", exit.Conflict, "a/pod"); c.revision() != before+1 {
+			t.Error("a refused import has raised the revision")
+		}
 	})
 }
 

@@ -35,11 +35,14 @@ type undoScenario struct {
 	keys   []string
 	leases map[string]kv.LeaseID // of the keys in the source; 0 for none
 	ended  map[kv.LeaseID]bool
-	locks  []func() // each checks that a lock can be taken by a new holder
+	// isImport means that the source is an export, which lacks the leased keys.
+	isImport bool
+	locks    []func() // each checks that a lock can be taken by a new holder
 }
 
 // TestUndoSearch randomizes keys, leases, locks, an accident, writers on all three APIs, and kills of paxosctl and of a
-// machine. The store's history then shows the undo's writes, because only the undo writes the value "old".
+// machine. The store's history then shows the undo's writes, because only the undo writes the value "old". Each seed
+// also plays an importScenario.
 func TestUndoSearch(t *testing.T) {
 	first := testutil.Seed(t)
 	for i := range uint64(testutil.Size(1, 60)) {
@@ -50,19 +53,30 @@ func TestUndoSearch(t *testing.T) {
 				s.run()
 			}, "--max-operations=16") // so an undo needs several requests
 		})
+		t.Run(fmt.Sprint("import/", first+i), func(t *testing.T) {
+			runClosedCluster(t, 3, func(_ *testing.T, c *driver) {
+				(&importScenario{driver: c, rng: rand.New(rand.NewPCG(first+i, 1))}).run()
+			})
+		})
 	}
 }
 
 func (s *undoScenario) run() {
 	s.fill()
-	source := undoSources[[]string{"backup", "history", "archive"}[s.rng.IntN(3)]](s.driver)
+	var command string
+	kind := []string{"backup", "history", "archive", "export"}[s.rng.IntN(4)]
+	if s.isImport = kind == "export"; s.isImport {
+		command = "import " + s.tempFile(s.cluster.Paxosctl("export", "--prefix", "k/").Out)
+	} else {
+		command = "restore --prefix k/ " + undoSources[kind](s.driver)
+	}
 	for _, key := range s.keys {
 		if s.rng.IntN(4) > 0 {
 			s.change(s.rng, s.host("m3"), key)
 		}
 	}
 	mode := []string{"--missing", "--overwrite"}[s.rng.IntN(2)]
-	line := strings.Fields("restore -o json --prefix k/ " + mode + " " + source)
+	line := strings.Fields(command + " -o json " + mode)
 	for _, h := range s.cluster.Hosts {
 		s.cluster.Net.SetLink(testcluster.UserIP, h.IP, memnet.Link{Delay: 10 * time.Millisecond})
 	}
@@ -74,7 +88,8 @@ func (s *undoScenario) run() {
 	s.mustCtl(strings.Join(line, " "))
 	for key, lease := range s.leases {
 		now := s.getKey(key)
-		if now.Mod == 0 && !s.ended[lease] || mode == "--overwrite" && lease == 0 && now.Text() != "old" {
+		isLeftOut := s.ended[lease] || s.isImport && lease != 0
+		if now.Mod == 0 && !isLeftOut || mode == "--overwrite" && lease == 0 && now.Text() != "old" {
 			s.t.Errorf("%s was not restored: %+v", key, now)
 		}
 	}
@@ -228,13 +243,14 @@ func (s *undoScenario) undoWithConcurrentWriters(line []string, killAfter time.D
 func (s *undoScenario) checkReport(got testcluster.Result, before paxos.Number, mayHaveRepeated bool) {
 	var report struct {
 		undoReport
-		SeenAt paxos.Number `json:"compared_at"`
-		List   []struct{ Key string }
+		SeenAt  paxos.Number `json:"compared_at"`
+		LeftOut int          `json:"left_out"`
+		List    []struct{ Key string }
 	}
 	if err := json.Unmarshal([]byte(got.Out), &report); err != nil || report.SeenAt < before {
 		s.t.Fatalf("%v: %v", err, got)
 	}
-	if counted := report.Missing + report.Different + report.Equal + report.LeaseEnded; counted < len(s.keys) ||
+	if counted := report.Missing + report.Different + report.Equal + report.LeftOut; counted < len(s.keys) ||
 		(got.Code == exit.Conflict) != (report.Conflicts > 0) || len(report.List) != report.Conflicts {
 		s.t.Errorf("the counts contradict each other: %v", got)
 	}
@@ -249,7 +265,9 @@ func (s *undoScenario) checkReport(got testcluster.Result, before paxos.Number, 
 			if written++; i+1 < len(changes.Changes) {
 				overwritten++
 			}
-			if i > 0 && changes.Changes[i-1].Revision > report.SeenAt {
+			// An import does not notice a missing key that was created and deleted again.
+			if i > 0 && changes.Changes[i-1].Revision > report.SeenAt &&
+				(!s.isImport || changes.Changes[i-1].Type == "put") {
 				s.t.Errorf("the undo has replaced revision %d of %s, and compared at %d", changes.Changes[i-1].Revision,
 					key, report.SeenAt)
 			}

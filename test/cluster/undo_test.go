@@ -114,7 +114,7 @@ func TestUndoComparesKeysBeforeWriting(t *testing.T) {
 				before, equal := c.revision(), c.getKey("a/equal")
 				plan := undoReport{Missing: 3, Different: 1, Equal: 1, CreatedSince: 1}
 				c.wantUndo(both+" --dry-run --overwrite", exit.OK, plan)
-				c.wantOutput("restore --dry-run "+both, exit.OK, "into  cluster", "a/first", "created since")
+				c.wantOutput("restore --dry-run "+both, exit.Conflict, "into  cluster", "a/first", "created since")
 				c.wantOutput("restore "+both, exit.Conflict, "a/changed", "--missing", "--overwrite")
 				if c.revision() != before {
 					t.Fatal("a dry run or a refused restore has written something")
@@ -171,10 +171,71 @@ func TestUndoKeepsKeysOnTheirLeases(t *testing.T) {
 		// Another cluster counts its leases from 1 too.
 		other := newDriver(t, c.cluster.NewCluster(machinesWithoutTLS(1)))
 		other.awaitCtl("lease grant 1h", exit.OK, lease.ID.String())
-		other.wantUndo(backup+" --prefix app/", exit.OK, undoReport{LeaseEnded: 3})
+		other.wantUndo(backup+" --exact --prefix app/held --from-cluster "+c.clusterID().String(), exit.OK,
+			undoReport{LeaseEnded: 1})
 
 		c.mustCtl("lease revoke " + lease.ID.String())
 		c.wantValues("app/held", "", "app/deleted", "")
+	})
+}
+
+// wantTimeToLive checks that a key expires after about the given time.
+func (c *driver) wantTimeToLive(key string, want time.Duration) {
+	c.t.Helper()
+	id := c.getKey(key).Lease
+	if id == nil {
+		c.t.Fatalf("%s is missing, or never expires", key)
+	}
+	lease, err := c.Store().Lease(c.t.Context(), *id)
+	if got := time.Duration(lease.Remaining) * time.Millisecond; err != nil || (got-want).Abs() > want/20 {
+		c.t.Errorf("%s has %v left, want about %v: %v", key, got, want, err)
+	}
+}
+
+func TestUndoGivesAKeyTheTimeThatItHasLeft(t *testing.T) {
+	for _, name := range testutil.Sample(t, 1, []string{"backup", "archive"}) {
+		t.Run(name, func(t *testing.T) {
+			runWithoutTLS(t, func(t *testing.T, c *driver) {
+				lease, err := c.Store().Grant(t.Context(), time.Hour)
+				c.must(err)
+				c.mustCtl("put app/shared1 v --lease " + lease.ID.String())
+				c.mustCtl("put app/shared2 v --lease " + lease.ID.String())
+				c.mustCtl("put app/invite v --ttl 10m")
+				c.mustCtl("put app/short v --ttl 1m")
+				history := undoSources["history"](c) + " --prefix app/"
+				source := undoSources[name](c) + " --prefix app/"
+				c.mustCtl("del --prefix app/")
+				c.mustCtl("lease revoke " + lease.ID.String())
+				c.cluster.Sleep(2 * time.Minute)
+				notes := strings.Split(c.mustCtl("restore "+source), "\n")
+				c.wantTimeToLive("app/invite", 8*time.Minute)
+				c.wantValues("app/short", "", "app/shared1", "")
+				if last := notes[len(notes)-2]; !strings.Contains(last, "1 key left out") ||
+					!strings.Contains(last, "--ttl") {
+					t.Errorf("the last line is %q", last)
+				}
+
+				c.mustCtl("del --prefix app/")
+				c.wantUndo(history, exit.OK, undoReport{LeaseEnded: 4})
+				c.wantOutput("restore --ttl 1ms "+history, exit.Usage, "from 1s")
+				c.wantUndo(history+" --ttl 1h", exit.OK, undoReport{Missing: 2, Written: 2, LeaseEnded: 2})
+				c.wantTimeToLive("app/short", time.Hour)
+			})
+		})
+	}
+}
+
+func TestUndoRefusesTheBackupOfAnUnrelatedCluster(t *testing.T) {
+	runWithoutTLS(t, func(t *testing.T, c *driver) {
+		staging := newDriver(t, c.cluster.NewCluster(machinesWithoutTLS(1)))
+		staging.awaitCtl("put db/host staging", exit.OK, "")
+		line, flag := "restore --prefix db/ "+staging.backUp(""), " --from-cluster "+staging.clusterID().String()
+		for _, wrong := range []string{"", " --dry-run", " --from-cluster " + c.clusterID().String()} {
+			c.wantOutput(line+wrong, exit.Usage, flag)
+		}
+		c.wantValues("db/host", "")
+		c.mustCtl(line + flag)
+		c.wantValues("db/host", "staging")
 	})
 }
 
@@ -213,8 +274,10 @@ func TestUndoRestoresKeysOfEveryAPI(t *testing.T) {
 
 		c.mustCtl("del --prefix x/")
 		c.restartWith("--max-value-bytes=4096")
-		c.awaitCtl("restore --prefix x/ "+backup, exit.Failure, "key x/large")
-		c.wantValues("x/flagged", "v", "x/large", "")
+		for _, line := range []string{"restore --prefix x/ " + backup, "import " + export} {
+			c.awaitCtl(line, exit.Usage, "key x/large")
+		}
+		c.wantValues("x/flagged", "")
 	})
 }
 

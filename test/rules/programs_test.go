@@ -173,7 +173,8 @@ func newTransfer(c *connection) adapter {
 	return adapter{
 		read: func(span client.KeySpan) answer { return p.run("export", "--prefix", span.Key) },
 		write: func(key, value string) answer {
-			return p.run("import", p.file("keys.jsonl", jsonOf(map[string]string{"key": key, "value": value})))
+			return p.run("import", "--overwrite",
+				p.file("keys.jsonl", jsonOf(map[string]string{"key": key, "value": value})))
 		},
 		lacksRanges: true,
 	}

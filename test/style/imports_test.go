@@ -66,9 +66,10 @@ var tiers = [][]string{
 	// runs the same code as the programs.
 	{"internal/service", "internal/cluster/kube"},
 	{"internal/ctl/cli", "internal/ctl/guard", "internal/ctl/minheap"},
-	{"internal/ctl/keys", "internal/ctl/inspect", "internal/ctl/transfer", "internal/ctl/member", "internal/ctl/local",
+	{"internal/ctl/keys", "internal/ctl/inspect", "internal/ctl/member", "internal/ctl/local",
 		"internal/ctl/auth", "internal/ctl/bench", "internal/ctl/show", "internal/ctl/undo"},
 	{"internal/ctl/backup"},
+	{"internal/ctl/transfer"},
 	{"internal/ctl"},
 	{"cmd/proposer", "cmd/acceptor", "cmd/learner", "cmd/client", "cmd/node", "cmd/paxosctl"},
 	{"test/support/testutil"},

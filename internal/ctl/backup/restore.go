@@ -37,11 +37,14 @@ the replay of its log there. The moment is printed, with its revision, before an
 
 --prefix or --match brings keys back into a running cluster. --revision then also takes them from the
 history in a backup, or without a source from that of the store.
-The command compares first, and writes the missing keys. If any key differs, it lists those, writes
-nothing, and exits with 4: --missing or --overwrite then decides.
+The command compares first, checks rights and room, and writes the missing keys. If any key differs,
+it lists those, writes nothing, and exits with 4: --missing or --overwrite then decides.
 It deletes nothing, and never touches an equal key. A key that another writer changes meanwhile
-stays as that writer left it (exit code 4). A leased key returns only if its lease still lives. Sent
-values, locks and elections do not return. Repeat the command to resume.
+stays as that writer left it (exit code 4). Repeat the command to resume.
+
+A key that was written with a time to live returns with the time that it has left, or with --ttl. A
+key of a shared lease returns only if that lease still lives. Sent values, locks and elections do not
+return. A source that is not from this cluster or one of its ancestors needs --from-cluster.
 
 It first hands the learners the values that they have lost. If they were waiting for one, they go on,
 and its key is not written again.`
@@ -63,7 +66,7 @@ func Restore(env *cli.Env) *cobra.Command {
   paxosctl restore paxos.backup --prefix config/ --dry-run
   paxosctl restore paxos.backup --prefix config/ --missing`,
 	}
-	keys := undo.NewCommand(env, cmd)
+	keys := undo.NewRestore(env, cmd)
 	cmd.Flags().BoolVar(&long, "long-revisions", false, "begin above a lost cluster whose revisions had 16 digits")
 	cmd.Flags().StringVar(&values, "values", "auto", "auto, disk or memory; values on disk stay there")
 	l := newLoader(&env.Printer, false)
@@ -109,13 +112,18 @@ func Restore(env *cli.Env) *cobra.Command {
 }
 
 // restoreKeys loads the sources of restore --prefix, and writes the selected keys into the running cluster.
-func (l *loader) restoreKeys(ctx context.Context, keys *undo.Command, args []string) error {
+func (l *loader) restoreKeys(ctx context.Context, keys *undo.Command, args []string) (err error) {
+	if keys.FromCluster, err = l.wantedCluster(); err != nil {
+		return err
+	}
 	if len(args) == 0 {
 		return keys.RunFromHistory(ctx, kv.Revision(l.revision), l.spool.Spill)
 	}
+	args = distinctSources(args)
 	var rewindTo kv.Revision
 	if len(args) == 1 && !mayBePlace(args[0]) { // a backup has no log to replay, but it has old revisions
 		rewindTo, l.revision = kv.Revision(l.revision), 0
+		l.fromCluster = "" // one backup leaves nothing to choose
 	}
 	l.needsValue = keys.Needs
 	b, err := l.loadBackup(ctx, args)

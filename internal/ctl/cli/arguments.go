@@ -1,8 +1,11 @@
 package cli
 
 import (
+	"fmt"
 	"slices"
+	"strconv"
 	"strings"
+	"time"
 
 	"github.com/spf13/cobra"
 
@@ -77,4 +80,34 @@ func annotate(cmd *cobra.Command, name, text string) {
 		cmd.Annotations = map[string]string{}
 	}
 	cmd.Annotations[name] = text
+}
+
+// TTL is a flag with a time to live.
+type TTL time.Duration
+
+func (t *TTL) String() string {
+	if *t == 0 {
+		return "0" // pflag omits a default of "0" from the help
+	}
+	return time.Duration(*t).String()
+}
+
+func (t *TTL) Set(text string) error {
+	f, err := ParseTTL(text)
+	*t = TTL(f)
+	return err
+}
+
+func (t *TTL) Type() string { return "duration" }
+
+// ParseTTL parses a duration, or a number of seconds as etcdctl takes it.
+func ParseTTL(text string) (time.Duration, error) {
+	if n, err := strconv.ParseUint(text, 10, 31); err == nil {
+		return time.Duration(n) * time.Second, nil
+	}
+	f, err := time.ParseDuration(text)
+	if err != nil {
+		return 0, fmt.Errorf("%q is not a TTL, such as 30s or 10m, or a number of seconds", text)
+	}
+	return f, nil
 }

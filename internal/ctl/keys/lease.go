@@ -55,7 +55,7 @@ func leaseGrant(env *cli.Env) *cobra.Command {
 	cmd.Flags().StringVar(&key, "key", "", "idempotency key (default: random)")
 	env.StoreFlags(cmd, cli.RetryUsage, "table", "json", "value")
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
-		ttl, err := parseTTL(args[0])
+		ttl, err := cli.ParseTTL(args[0])
 		if err != nil {
 			return exit.Usagef("%w", err)
 		}

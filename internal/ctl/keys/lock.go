@@ -17,7 +17,7 @@ import (
 const waitTimeoutUsage = "how long to wait (default: no limit)"
 
 func Lock(env *cli.Env) *cobra.Command {
-	ttl := ttlFlag(30 * time.Second)
+	ttl := cli.TTL(30 * time.Second)
 	var owner string
 	var try, show bool
 	cmd := &cobra.Command{
@@ -93,7 +93,7 @@ func printQueue(env *cli.Env, q client.Queue, err error) error {
 }
 
 func Elect(env *cli.Env) *cobra.Command {
-	ttl := ttlFlag(30 * time.Second)
+	ttl := cli.TTL(30 * time.Second)
 	var observe, leader bool
 	cmd := &cobra.Command{
 		Use: "elect NAME [VALUE] [-- COMMAND...]", Short: "Takes part in an election, or watches it.",

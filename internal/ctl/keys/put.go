@@ -19,7 +19,7 @@ import (
 func Put(env *cli.Env) *cobra.Command {
 	var flags writeFlags
 	var lease leaseFlag
-	var ttl ttlFlag
+	var ttl cli.TTL
 	var keep, prev bool
 	cmd := &cobra.Command{
 		Use: "put KEY VALUE|-", Short: "Sets a key to a value.", Args: cli.ExactArgs("KEY", "VALUE"),

@@ -40,12 +40,12 @@ const minCheckInterval = 100 * time.Millisecond
 type registrar struct {
 	*cli.Env
 	client.Registration
-	ttl   ttlFlag
+	ttl   cli.TTL
 	check catalog.Check // used only if Health is set
 }
 
 func serviceRun(env *cli.Env) *cobra.Command {
-	r := &registrar{Env: env, ttl: ttlFlag(10 * time.Second)}
+	r := &registrar{Env: env, ttl: cli.TTL(10 * time.Second)}
 	cmd := &cobra.Command{
 		Use: "run NAME --port PORT [-- COMMAND...]", Short: "Keeps a service registered while a command runs.",
 		Long: `paxosctl exits with COMMAND's exit code, or without COMMAND runs until interrupted. COMMAND

@@ -1,11 +1,9 @@
 package keys
 
 import (
-	"fmt"
 	"net/url"
 	"strconv"
 	"strings"
-	"time"
 
 	"github.com/spf13/cobra"
 
@@ -85,35 +83,6 @@ func (l *leaseFlag) String() string {
 func (l *leaseFlag) Set(text string) error { return l.id.UnmarshalText([]byte(text)) }
 
 func (l *leaseFlag) Type() string { return "lease" }
-
-type ttlFlag time.Duration
-
-func (t *ttlFlag) String() string {
-	if *t == 0 {
-		return "0" // pflag omits a default of "0" from the help
-	}
-	return time.Duration(*t).String()
-}
-
-func (t *ttlFlag) Set(text string) error {
-	f, err := parseTTL(text)
-	*t = ttlFlag(f)
-	return err
-}
-
-func (t *ttlFlag) Type() string { return "duration" }
-
-// parseTTL parses a duration, or a number of seconds as etcdctl takes it.
-func parseTTL(text string) (time.Duration, error) {
-	if n, err := strconv.ParseUint(text, 10, 31); err == nil {
-		return time.Duration(n) * time.Second, nil
-	}
-	f, err := time.ParseDuration(text)
-	if err != nil {
-		return 0, fmt.Errorf("%q is not a TTL, such as 30s or 10m, or a number of seconds", text)
-	}
-	return f, nil
-}
 
 func printWriteResult(env *cli.Env, w client.Written) error {
 	return env.Print(w, func(row func(...any)) {

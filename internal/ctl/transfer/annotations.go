@@ -1,10 +1,8 @@
 package transfer
 
 import (
-	"iter"
 	"strings"
 
-	"paxos/internal/ctl/keyfile"
 	"paxos/internal/kv"
 	"paxos/internal/store/catalog"
 )
@@ -58,23 +56,4 @@ func (list annotations) add(k kv.KeyValue) {
 func (list annotations) lookup(key string, created kv.Revision) (a kv.KeyValue, has bool) {
 	a, has = list[key]
 	return a, has && a.Mod >= created
-}
-
-// annotationsLast moves annotations to the end, so that none is older than its subject.
-func annotationsLast(entries iter.Seq2[keyfile.Entry, error]) iter.Seq2[keyfile.Entry, error] {
-	return func(yield func(keyfile.Entry, error) bool) {
-		var deferred []keyfile.Entry
-		for e, err := range entries {
-			if err == nil && isAnnotation(e.Key) {
-				deferred = append(deferred, e)
-			} else if !yield(e, err) {
-				return
-			}
-		}
-		for _, e := range deferred {
-			if !yield(e, nil) {
-				return
-			}
-		}
-	}
 }

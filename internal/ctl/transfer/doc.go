@@ -1,2 +1,3 @@
-// Package transfer has the commands export and import. Package keyfile defines the file formats.
+// Package transfer has the commands export and import. Package keyfile defines the file formats, and
+// package undo compares and writes the keys of an import.
 package transfer

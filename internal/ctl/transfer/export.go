@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"math"
 	"path/filepath"
 	"slices"
 	"strings"
@@ -27,9 +28,8 @@ type exportCmd struct {
 	*cli.Env
 	cli.Freshness
 	prefix    string
-	format    string
+	format    formatFlag
 	revision  uint64
-	noLeased  bool
 	overwrite bool
 
 	// annotations are the hidden keys, such as Consul's flags, that are exported with the keys that they describe.
@@ -42,7 +42,7 @@ type exportResult struct {
 	File     string         `json:"file"`
 	Format   keyfile.Format `json:"format"`
 	Keys     int            `json:"keys"`
-	Leased   int            `json:"leased"` // keys with a lease, whether exported or left out
+	Leased   int            `json:"leased"` // keys with a lease
 	Revision paxos.Number   `json:"revision"`
 	Seconds  float64        `json:"seconds"`
 	Rate     float64        `json:"per_second"`
@@ -86,19 +86,18 @@ values/, locks/ and elections/ are left out unless --prefix names them.`,
 	}
 	cmd.Flags().StringVar(&f.prefix, "prefix", "", "only keys that begin with this")
 	cmd.Flags().Uint64Var(&f.revision, "revision", 0, "read at this revision (default: latest)")
-	cmd.Flags().BoolVar(&f.noLeased, "no-leased", false, "leave out keys that are attached to a lease")
 	cmd.Flags().BoolVar(&f.overwrite, "overwrite", false, "replace any existing FILE")
 	f.Freshness.AddFlags(env, cmd)
-	addFormatFlag(env, cmd, &f.format, "jsonl or csv (default: csv if FILE ends with .csv, else jsonl)")
+	f.format.add(env, cmd, "jsonl or csv (default: csv if FILE ends with .csv, else jsonl)")
 	env.StoreFlags(cmd, "time limit of each page (default 10s)")
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
 		path := "-"
 		if len(args) > 0 {
 			path = args[0]
 		}
-		format, err := f.chooseFormat(path)
-		if err != nil {
-			return err
+		format := cmp.Or(f.format.Format, keyfile.JSONLines)
+		if f.format.Format == "" && strings.EqualFold(filepath.Ext(path), ".csv") {
+			format = keyfile.CSV
 		}
 		consistency, err := f.Option()
 		if err != nil {
@@ -114,60 +113,16 @@ values/, locks/ and elections/ are left out unless --prefix names them.`,
 	return cmd
 }
 
-func addFormatFlag(env *cli.Env, cmd *cobra.Command, format *string, usage string, extraFormats ...keyfile.Format) {
-	cmd.Flags().StringVar(format, "format", "", usage)
-	var names []string
-	for _, name := range append([]keyfile.Format{keyfile.JSONLines, keyfile.CSV}, extraFormats...) {
-		names = append(names, string(name))
-	}
-	env.CompleteFlag(cmd, "format", cli.OneOf(names...))
-}
-
-func parseFormat(text string, extraFormats ...keyfile.Format) (keyfile.Format, error) {
-	if format := keyfile.Format(strings.ToLower(text)); slices.Contains(extraFormats, format) {
-		return format, nil
-	}
-	switch strings.ToLower(text) {
-	case "":
-		return "", nil
-	case "jsonl", "ndjson", "json":
-		return keyfile.JSONLines, nil
-	case "csv":
-		return keyfile.CSV, nil
-	}
-	if len(extraFormats) > 0 {
-		return "", exit.Usagef("--format %q is neither jsonl nor csv, nor one of %v", text, extraFormats)
-	}
-	return "", exit.Usagef("--format %q is neither jsonl nor csv", text)
-}
-
-func (f *exportCmd) chooseFormat(path string) (keyfile.Format, error) {
-	format, err := parseFormat(f.format)
-	if format == "" && err == nil {
-		format = keyfile.JSONLines
-		if strings.EqualFold(filepath.Ext(path), ".csv") {
-			format = keyfile.CSV
-		}
-	}
-	return format, err
-}
-
 func (f *exportCmd) run(ctx context.Context, p *cli.Cluster, path string, format keyfile.Format,
 	consistency client.ReadOption) error {
-	begun := time.Now()
 	result := &exportResult{File: path, Format: format}
 	if path == "-" {
-		if err := f.write(ctx, p, result, f.Out, consistency); err != nil {
-			return err
+		err := f.write(ctx, p, result, f.Out, consistency)
+		if err == nil && f.Format != "json" { // standard output already holds the keys
+			f.Note("%s as of revision %d in %.1fs, %.0f/s", human.Count(result.Keys, "key"), result.Revision,
+				result.Seconds, result.Rate)
 		}
-		if f.Format == "json" {
-			return nil // standard output already holds the keys
-		}
-		took := time.Since(begun)
-		f.Note("%s as of revision %d in %.1fs, %.0f/s%s", human.Count(result.Keys, "key"), result.Revision,
-			took.Seconds(),
-			perSecond(result.Keys, took), f.leaseNote(result))
-		return nil
+		return err
 	}
 	file, err := createExport(path, f.overwrite)
 	if err != nil {
@@ -178,11 +133,6 @@ func (f *exportCmd) run(ctx context.Context, p *cli.Cluster, path string, format
 	}
 	if err := file.Finish(err); err != nil {
 		return err
-	}
-	took := time.Since(begun)
-	result.Seconds, result.Rate = took.Seconds(), perSecond(result.Keys, took)
-	if note := f.leaseNote(result); note != "" {
-		f.Note("%s", strings.TrimPrefix(note, "; "))
 	}
 	return f.Print(result, func(row func(...any)) {
 		row("KEYS", "REVISION", "FORMAT", "SECONDS", "KEYS/S")
@@ -206,18 +156,12 @@ func (f *exportCmd) checkEmpty(path string) error {
 		"%s, but %s has keys", cause, human.Cell(path))
 }
 
-func (f *exportCmd) leaseNote(r *exportResult) string {
-	switch {
-	case r.Leased == 0:
-		return ""
-	case f.noLeased:
-		return fmt.Sprintf("; %s with a lease left out", human.Count(r.Leased, "key"))
+// noteOmissions says what an import of the file will lack.
+func (f *exportCmd) noteOmissions(r *exportResult) {
+	if r.Leased > 0 {
+		f.Note("the export includes %s with a lease, which an import leaves out unless it has --leased",
+			human.Count(r.Leased, "key"))
 	}
-	return fmt.Sprintf("; this includes %s with a lease, which an import leaves out unless it has --leased",
-		human.Count(r.Leased, "key"))
-}
-
-func (f *exportCmd) noteCatalog() {
 	if f.sawCatalog && f.prefix == "" {
 		f.Note("the catalog of services is left out; paxosctl backup saves it")
 	}
@@ -228,7 +172,8 @@ const exportPage = 10_000
 // write reads all pages at the first page's revision, and writes their keys.
 func (f *exportCmd) write(ctx context.Context, p *cli.Cluster, r *exportResult, out io.Writer,
 	consistency client.ReadOption) error {
-	defer f.noteCatalog()
+	begun := time.Now()
+	defer f.noteOmissions(r)
 	defer f.WarnIfSlow()()
 	w := keyfile.NewWriter(out, r.Format)
 	opts, err := f.readAnnotations(ctx, p, r, consistency)
@@ -267,13 +212,15 @@ func (f *exportCmd) write(ctx context.Context, p *cli.Cluster, r *exportResult, 
 		progress.Add(len(k.Keys))
 		keysOnly = len(k.Keys) > 0 && f.skips(k.Keys[len(k.Keys)-1].Key)
 		if page = k.Page; page == "" {
+			r.Seconds = max(time.Since(begun), time.Microsecond).Seconds()
+			r.Rate = math.Floor(float64(r.Keys) / r.Seconds)
 			return w.Flush()
 		}
 	}
 }
 
 func (f *exportCmd) incompleteError(r *exportResult, err error) error {
-	if isDenied(err) { // replace the store's message, which may name the hidden keys of Consul's flags
+	if cli.KindOf(err) == kv.FailDenied { // the store's message may name the hidden keys of Consul's flags
 		what := "all keys"
 		if f.prefix != "" {
 			what += " that begin with " + human.Quote(f.prefix)
@@ -306,9 +253,6 @@ func (f *exportCmd) add(w *keyfile.Writer, r *exportResult, keys []client.KV) er
 		}
 		if k.Lease != nil {
 			r.Leased++
-			if f.noLeased {
-				continue
-			}
 		}
 		entries := []keyfile.Entry{{Key: k.Key, Value: k.Text()}}
 		if a, has := f.annotations.lookup(k.Key, kv.Revision(k.Create)); has {
@@ -350,11 +294,4 @@ func (f *exportCmd) readAnnotations(ctx context.Context, p *cli.Cluster, r *expo
 			return opts, nil
 		}
 	}
-}
-
-func perSecond(keys int, took time.Duration) float64 {
-	if took <= 0 {
-		return 0
-	}
-	return float64(int(float64(keys) / took.Seconds()))
 }

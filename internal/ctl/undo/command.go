@@ -3,10 +3,13 @@ package undo
 import (
 	"cmp"
 	"context"
+	"errors"
+	"slices"
 	"time"
 
 	"github.com/spf13/cobra"
 
+	"paxos/client"
 	"paxos/internal/base/exit"
 	"paxos/internal/base/human"
 	"paxos/internal/ctl/cli"
@@ -14,16 +17,26 @@ import (
 	"paxos/paxos"
 )
 
-// Command holds the flags of an undo: paxosctl restore --prefix, which writes old values of keys back into a running
-// cluster. The old values come from a Source, such as a backup.
+// Command holds the flags of an undo, which writes the keys of a Source into a running cluster.
 type Command struct {
 	*cli.Env
 	Selection
+	// FromCluster is the flag --from-cluster: a cluster whose keys are accepted, although it is unrelated.
+	FromCluster                    paxos.ClusterID
 	dryRun, onlyMissing, overwrite bool
+	ttl                            cli.TTL
 }
 
-// NewCommand adds the flags to paxosctl restore.
-func NewCommand(env *cli.Env, cmd *cobra.Command) *Command {
+// NewImport adds the flags that paxosctl import shares with paxosctl restore. The command selects all keys of its
+// source.
+func NewImport(env *cli.Env, cmd *cobra.Command) *Command {
+	c := &Command{Env: env, Selection: Selection{prefixes: []string{""}, spans: []kv.Span{kv.Prefix("")}}}
+	c.addPlanFlags(cmd, "")
+	return c
+}
+
+// NewRestore adds the flags to paxosctl restore.
+func NewRestore(env *cli.Env, cmd *cobra.Command) *Command {
 	c, flags := &Command{Env: env}, cmd.Flags()
 	flags.StringArrayVar(&c.prefixes, "prefix", nil, "bring back the keys with this prefix; may be repeated")
 	flags.StringArrayVar(&c.patterns, "match", nil,
@@ -31,19 +44,29 @@ func NewCommand(env *cli.Env, cmd *cobra.Command) *Command {
 	flags.BoolVar(&c.all, "all", false, "confirm --prefix '', which selects all keys")
 	flags.StringVar(&c.from, "from", "", "with --prefix: leave out the keys before this one")
 	flags.BoolVar(&c.exact, "exact", false, "with --prefix: only the key that equals the prefix")
-	flags.BoolVar(&c.dryRun, "dry-run", false, "with --prefix: print the plan, and change nothing")
-	flags.BoolVar(&c.onlyMissing, "missing", false, "with --prefix: write the missing keys, and keep those that differ")
-	flags.BoolVar(&c.overwrite, "overwrite", false, "with --prefix: also write the keys that differ")
-	cli.Exclusive(cmd, "missing", "overwrite")
+	flags.Var(&c.ttl, "ttl", "with --prefix: the time to live of keys whose own is unknown or over")
+	c.addPlanFlags(cmd, "with --prefix: ")
 	return c
 }
 
-// Check validates the flags. Call it before any other method.
+func (c *Command) addPlanFlags(cmd *cobra.Command, condition string) {
+	cmd.Flags().BoolVar(&c.dryRun, "dry-run", false, condition+"check and print the plan, and change nothing")
+	cmd.Flags().BoolVar(&c.onlyMissing, "missing", false,
+		condition+"write the missing keys, and keep those that differ")
+	cmd.Flags().BoolVar(&c.overwrite, "overwrite", false, condition+"also write the keys that differ")
+	cli.Exclusive(cmd, "missing", "overwrite")
+}
+
+// Check validates the flags of NewRestore. Call it before any other method.
 func (c *Command) Check(cmd *cobra.Command) error {
-	for _, name := range []string{"from", "all", "exact", "dry-run", "missing", "overwrite"} {
+	for _, name := range []string{"from", "all", "exact", "ttl", "dry-run", "missing", "overwrite"} {
 		if cmd.Flags().Changed(name) && c.IsEmpty() {
 			return exit.Usagef("--%s requires --prefix or --match", name)
 		}
+	}
+	if ms := paxos.LogTime(time.Duration(c.ttl).Milliseconds()); cmd.Flags().Changed("ttl") &&
+		(ms < kv.MinTTL || ms > kv.MaxTTL) {
+		return exit.Usagef("--ttl is from 1s to 365 days, not %v", &c.ttl)
 	}
 	return c.compile()
 }
@@ -51,13 +74,15 @@ func (c *Command) Check(cmd *cobra.Command) error {
 // undoRun holds the state of one undo on one cluster.
 type undoRun struct {
 	*Command
-	cluster   *cli.Cluster
-	clusterID paxos.ClusterID // zero if no client service has reported it
-	source    *Source
-	startTime time.Time
-	// unblockedKeys holds the keys that the undo must not write. Learners were blocked on their lost values, and the
-	// commands that the learners apply now may still change these keys.
-	unblockedKeys map[string]bool
+	cluster *cli.Cluster
+	// clusterID is zero until a client service has reported it. The same holds for ancestors and hasAncestors, which
+	// says that the list is complete.
+	clusterID    paxos.ClusterID
+	ancestors    []paxos.ClusterID
+	hasAncestors bool
+	source       *Source
+	startTime    time.Time
+	supplier     *supplier
 }
 
 // Run restores the selected keys from a source. The caller must defer kv.Catch, because reading a value may panic.
@@ -90,61 +115,86 @@ func (c *Command) connect(ctx context.Context) (*undoRun, error) {
 		return nil, err
 	}
 	u := &undoRun{Command: c, cluster: cluster, startTime: time.Now()}
-	for i := 0; i < len(cluster.Endpoints) && u.clusterID.IsZero(); i++ {
-		callCtx, cancel := context.WithTimeout(ctx, cluster.AnswerTimeout())
-		health, _ := cluster.Health(callCtx, cluster.Endpoints[i]) // if the cluster is down, the first read fails
-		cancel()
-		u.clusterID = health.Cluster
-	}
+	u.identify(ctx)
 	return u, nil
+}
+
+// identify asks the client services for the cluster's id and ancestors, until one knows them. It reports no error: if
+// the cluster is down, the first read fails.
+func (u *undoRun) identify(ctx context.Context) {
+	for i := 0; i < len(u.cluster.Endpoints) && !u.hasAncestors; i++ {
+		callCtx, cancel := context.WithTimeout(ctx, u.cluster.AnswerTimeout())
+		health, _ := u.cluster.Health(callCtx, u.cluster.Endpoints[i])
+		if cancel(); !health.Cluster.IsZero() {
+			u.clusterID, u.ancestors, u.hasAncestors = health.Cluster, health.Ancestors, !health.AncestorsPending
+		}
+	}
+}
+
+// isRelated reports whether the source is from the running cluster or one of its ancestors.
+func (u *undoRun) isRelated() bool {
+	origin := u.source.Cluster
+	return !origin.IsZero() && origin == u.clusterID || slices.Contains(u.ancestors, origin)
 }
 
 func (u *undoRun) undo(ctx context.Context) error {
 	defer u.WarnIfSlow()()
-	supplier := newSupplier(u)
-	u.unblockedKeys = supplier.unblockedKeys
-	p, err := u.supplyAndCompare(ctx, supplier)
-	if err != nil {
+	p, r, err := u.makePlan(ctx)
+	if errors.Is(err, client.ErrUnknown) { // the plan's commands change nothing, whatever their outcome is
+		return exit.Errorf(exit.Unavailable, cli.NoAnswerHint, "%s", cli.Sentence(err))
+	} else if r != nil && (u.dryRun || cli.ExitCode(err) == exit.Conflict) {
+		return cmp.Or(p.printPlan(r), err)
+	} else if err != nil {
 		return err
-	}
-	r := u.newResult(p, len(supplier.repaired))
-	switch {
-	case u.source.IsEtcd && u.source.State.Revision() > p.comparedAt:
-		return exit.Errorf(exit.Usage, "nothing was changed; paxosctl import takes the same file, raises the "+
-			"revision and keeps the leases", "%s is from an etcd at revision %d, and not from the past of this "+
-			"cluster, which is at %d", human.Cell(u.source.Name), u.source.State.Revision(), p.comparedAt)
-	case u.dryRun:
-		return u.printPlan(r, p, func(keyState) bool { return true })
-	case r.Different > 0 && !u.onlyMissing && !u.overwrite:
-		return cmp.Or(u.printPlan(r, p, func(s keyState) bool { return s == different }), exit.Errorf(exit.Conflict,
-			"nothing was written; --missing keeps their present values and writes only the missing keys, "+
-				"--overwrite writes both",
-			"%s %s from the source", human.Count(r.Different, "key"), human.Plural(r.Different, "differs", "differ")))
 	}
 	u.note("%s", r.heading())
-	w := &writer{undoRun: u, comparedAt: p.comparedAt}
-	if err := w.writeAll(ctx, p); err != nil {
+	if err := p.writeAll(ctx); err != nil {
 		return err
 	}
-	r.addOutcomes(p, w.revision)
+	r.addOutcomes(p)
 	if err := u.writeCatalog(ctx, r); err != nil {
 		return err
 	}
-	return u.report(r, p, w.refusal)
+	return p.report(r)
+}
+
+// makePlan compares and checks. If it refuses a finished plan, it returns that plan and its result with the error.
+func (u *undoRun) makePlan(ctx context.Context) (*plan, *result, error) {
+	p, err := u.supplyAndCompare(ctx)
+	if err == nil {
+		err = p.checkOrigin(ctx)
+	}
+	if err == nil {
+		err = p.planLeases(ctx)
+	}
+	if err != nil {
+		return nil, nil, err
+	}
+	r := p.newResult()
+	if r.Different > 0 && !u.onlyMissing && !u.overwrite {
+		return p, r, exit.Errorf(exit.Conflict, "nothing was written; --missing keeps their present values and "+
+			"writes only the missing keys, --overwrite writes both",
+			"%s %s from the source", human.Count(r.Different, "key"), human.Plural(r.Different, "differs", "differ"))
+	}
+	p.selectWrites()
+	r.Unchecked, err = p.check(ctx)
+	return p, r, err
 }
 
 // supplyAndCompare sends the learners the values that they have lost to disk damage, and then compares the store with
-// the source. It repeats both steps if the comparison reveals more lost values.
-func (u *undoRun) supplyAndCompare(ctx context.Context, s *supplier) (p *plan, err error) {
-	keys := u.count(u.source.State)
+// the source. It repeats both steps if the comparison reveals more lost values. A file has no revisions, by which
+// learners name their lost values, so it supplies none.
+func (u *undoRun) supplyAndCompare(ctx context.Context) (p *plan, err error) {
+	s := newSupplier(u)
+	u.supplier = s
 	for {
 		before := len(s.repaired)
-		if !u.dryRun {
+		if !u.dryRun && u.source.File == nil {
 			if err := s.run(ctx); err != nil {
 				return nil, err
 			}
 		}
-		if len(s.repaired) == 0 && p == nil && keys == 0 {
+		if len(s.repaired) == 0 && p == nil {
 			if err := u.checkHasKeys(u.source); err != nil {
 				return nil, err
 			}
@@ -152,20 +202,10 @@ func (u *undoRun) supplyAndCompare(ctx context.Context, s *supplier) (p *plan, e
 		if p != nil && len(s.repaired) == before {
 			return p, nil
 		}
-		if p, err = u.compare(ctx, keys); err != nil || p.lost == 0 {
-			return p, u.readError(err)
+		if p, err = u.compare(ctx); err != nil || p.lost == 0 {
+			return p, err
 		}
 	}
-}
-
-func (u *undoRun) readError(err error) error {
-	if cli.KindOf(err) != kv.FailDenied {
-		return err
-	}
-	// Replace the store's message, because it may name the hidden keys that hold Consul's flags.
-	return exit.Errorf(exit.Denied, "nothing was changed; paxosctl role get ROLE lists a role's rights",
-		"you may not read all keys that %s may select; a pattern needs all keys with the text before its first *",
-		u.Selection.String())
 }
 
 // note writes a note, unless the output is JSON.

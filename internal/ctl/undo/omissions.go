@@ -13,19 +13,26 @@ import (
 	"paxos/internal/store/catalog"
 )
 
-// These are the reasons for which paxosctl restore --prefix leaves out keys of its source, as shown to the user. The
-// source is the earlier state from which the keys are restored.
+// These are the reasons for which an undo leaves out keys of its source, each with the way to get the keys.
 //
 // whyUnblocked concerns a cluster that has lost values to disk damage. A learner that needs such a value stops applying
 // commands, until the restore sends it the value from the source. The learner then applies the commands that were
 // waiting, and these may change the key. Writing the source's value would undo those commands, so the restore leaves
 // the key out.
 const (
-	whyReserved   = "only the store writes below values/, locks/ and elections/"
-	whyLeased     = "Consul's sessions, reports of TTL checks and services with a lease end with their leases"
-	whyRegistered = "their services or nodes are registered now"
-	whyUnblocked  = "the learners go on with the commands that have waited for their values"
-	whyLeaseEnded = "their leases have ended"
+	whyReserved = "only the store writes below values/, locks/ and elections/" + wholeRestore
+	whyLeased   = "Consul's sessions, reports of TTL checks and services with a lease end with their leases" +
+		wholeRestore
+	whyRegistered = "their services or nodes are registered now; deregister these, and repeat the command"
+	whyUnblocked  = "the learners go on with the commands that have waited for their values; repeat the command " +
+		"to compare them"
+	whySharedLease = "the leases that they shared have ended; to get them without a lease, export them from an old " +
+		"revision or a restored cluster, and import that file with --leased"
+	whyNoTimeLeft   = "their leases have ended, and the time left is unknown or over; --ttl DURATION gives them one"
+	whyLeaseRanOut  = "their leases have ended during this run; repeat the command"
+	whyLeasedInFile = "the file does not say when their leases end; --leased writes them without a lease"
+
+	wholeRestore = "; they come back only with a restore of the whole cluster"
 )
 
 // countReserved counts the selected keys that only the store itself may write: those under a reserved prefix. A key can
@@ -50,7 +57,7 @@ func (s *Selection) countReserved(state *kv.View) (n int) {
 }
 
 // catalogKeys returns the selected keys of the catalog of services, which are annotations (hidden keys). It leaves out
-// the annotations that have a lease, and counts them.
+// the annotations that have a lease or belong to a session, and counts them.
 func (s *Selection) catalogKeys(state *kv.View) (keys []kv.KeyValue, leased int) {
 	if !s.hasCatalog() {
 		return nil, 0
@@ -58,10 +65,10 @@ func (s *Selection) catalogKeys(state *kv.View) (keys []kv.KeyValue, leased int)
 	for _, kind := range []kv.Annotation{kv.Catalog, kv.Leased, kv.Owner, kv.Public} {
 		found, _ := state.Range(kv.Range{Span: kv.Prefix(kind.Key(""))})
 		for _, k := range found.KVs {
-			if k.Lease != 0 {
-				leased++
-			} else if catalog.HasKey(k.Key) {
+			if k.Lease == 0 && catalog.HasKey(k.Key) {
 				keys = append(keys, k)
+			} else {
+				leased++
 			}
 		}
 	}
@@ -77,10 +84,7 @@ func (u *undoRun) writeCatalog(ctx context.Context, r *result) error {
 		for _, k := range keys {
 			txn.If, txn.Then = append(txn.If, client.Missing(k.Key)), append(txn.Then, client.ThenPut(k.Key, k.Value))
 		}
-		done, err := cli.WithinTimeout(ctx, u.Env, func(ctx context.Context) (client.Written, error) {
-			return u.cluster.Txn(ctx, txn)
-		})
-		switch {
+		switch done, err := u.txn(ctx, txn); {
 		case err != nil:
 			return fmt.Errorf("the keys are written, but not all services: %w", err)
 		case done.Succeeded:
@@ -92,8 +96,11 @@ func (u *undoRun) writeCatalog(ctx context.Context, r *result) error {
 	return nil
 }
 
-// checkHasKeys returns an error that says why, if the source has nothing to restore.
+// checkHasKeys returns an error that says why, if the source has nothing to restore. A file may be empty.
 func (c *Command) checkHasKeys(source *Source) error {
+	if source.File != nil {
+		return nil
+	}
 	services, leased := c.catalogKeys(source.State)
 	if c.count(source.State)+len(services) > 0 {
 		return nil
@@ -105,7 +112,7 @@ func (c *Command) checkHasKeys(source *Source) error {
 			"--from %s leaves out %s: no key sorts at or after that value", human.Quote(c.from),
 			human.Count(before, "key"))
 	}
-	const hint = "nothing was changed; they come back only with a restore of the whole cluster"
+	const hint = "nothing was changed"
 	if reserved := withoutFrom.countReserved(source.State); reserved > 0 {
 		return exit.Errorf(exit.NotFound, hint, "%s left out on purpose: %s", human.Count(reserved, "key"), whyReserved)
 	} else if leased > 0 {

@@ -5,13 +5,14 @@ import (
 	"context"
 	"errors"
 	"slices"
+	"sort"
 	"strings"
 
 	"paxos/client"
+	"paxos/internal/base/exit"
 	"paxos/internal/ctl/cli"
 	"paxos/internal/frontend/consul"
 	"paxos/internal/kv"
-	"paxos/paxos"
 )
 
 // keyState says how a key of the running store compares with the source, the old state that is being restored. After
@@ -23,11 +24,11 @@ const (
 	different    keyState = "different"
 	equal        keyState = "equal"
 	createdSince keyState = "created since"
+	notCompared  keyState = "not compared" // the user may not read the key
 	leaseEnded   keyState = "lease ended"
 
 	written      keyState = "written"
 	changedSince keyState = "changed meanwhile"
-	refused      keyState = "refused"
 )
 
 // item is a selected key. It does not hold the value, so a plan needs memory only for the keys' names.
@@ -35,19 +36,30 @@ type item struct {
 	key               string
 	state             keyState
 	create, sourceMod kv.Revision // the key's create and mod revisions in the source
-	liveMod           kv.Revision // its mod revision in the store; 0 if the key is missing
-	lease             kv.LeaseID
-	annotation        *client.RestoredValue // holds Consul's flags, and is written with the key; may be nil
-	mayBeApplied      bool                  // an earlier attempt to write the key may have been applied
+	liveMod           kv.Revision // its mod revision in the store, also after the write; 0 if the key is missing
+	lease, liveLease  kv.LeaseID  // in the source, and in the store
+	// annotation holds Consul's flags, and is written with the key. It may be nil.
+	annotation *client.RestoredValue
+	// size and liveSize are the bytes of the value in the source and in the store. growth is what the write adds to
+	// the bytes of a quota.
+	size, liveSize, growth int32
+	mayBeApplied           bool // an earlier attempt to write the key may have been applied
 }
 
 // plan lists the keys in which the running store differs from the old state that is being restored.
 type plan struct {
-	items          []item // sorted by key; equal keys are only counted
+	*undoRun
+	items          []item  // sorted by key; equal keys without a lease are only counted
+	writes         []*item // the items to write, sorted by key
 	equal          int
 	lost           int         // number of keys that exist, but whose value is lost to disk damage
-	unblockedCount int         // number of keys that are skipped because they are in undoRun.unblockedKeys
+	unblockedCount int         // number of keys that are skipped because they are in supplier.unblockedKeys
 	comparedAt     kv.Revision // every key was read at this revision or later
+	// isVacant reports that the store has no key from the first key of a file to its last, and that the user may read
+	// that whole range.
+	isVacant bool
+	// leases says what becomes of each lease that the items have in the source.
+	leases map[kv.LeaseID]*leasePlan
 }
 
 func (p *plan) count(s keyState) (n int) {
@@ -59,6 +71,15 @@ func (p *plan) count(s keyState) (n int) {
 	return n
 }
 
+// selectWrites sets p.writes.
+func (p *plan) selectWrites() {
+	for i := range p.items {
+		if it := &p.items[i]; it.state == missing || p.overwrite && (it.state == different || it.state == notCompared) {
+			p.writes = append(p.writes, it)
+		}
+	}
+}
+
 // liveKey is a key as the store has it now.
 type liveKey struct {
 	client.KV
@@ -68,91 +89,132 @@ type liveKey struct {
 // planner compares the store with a source. It reads each page at the current revision, so a compaction cannot make it
 // fail.
 type planner struct {
-	*undoRun
-	plan
-	leases      map[kv.LeaseID]bool
-	annotations map[string]client.KV // the store's kv.Lasting annotations, by the key that they describe
-	progress    *cli.Progress
+	*plan
+	annotations map[string]client.KV // the store's kv.Lasting annotations in one page, by the key that they describe
+	// sourceHasFlags saves a search for each key's annotation in a source that has none.
+	sourceHasFlags bool
+	progress       *cli.Progress
 }
 
-// compare compares the selected keys of the source with the store. keys is their number, for the progress bar.
-func (u *undoRun) compare(ctx context.Context, keys int) (*plan, error) {
-	leases, err := cli.WithinTimeout(ctx, u.Env, func(ctx context.Context) (client.Leases, error) {
-		return u.cluster.Leases(ctx)
-	})
+// compare compares the selected keys of the source with the store.
+func (u *undoRun) compare(ctx context.Context) (*plan, error) {
+	// The empty transaction needs no right. It also brings the log time up to date, which planLeases reads.
+	now, err := u.txn(ctx, client.Txn{})
 	if u.CancelSlowWarning(); err != nil {
 		return nil, err
 	}
-	p := &planner{undoRun: u, leases: map[kv.LeaseID]bool{}, annotations: map[string]client.KV{},
-		progress: u.StartProgress("compared", keys)}
-	defer p.progress.Finish()
-	p.comparedAt = kv.Revision(leases.Revision)
-	for _, id := range leases.Leases {
-		p.leases[id] = true
+	lists, total := make([][]kv.KeyValue, len(u.spans)), 0
+	for i, span := range u.spans {
+		lists[i] = u.keysIn(u.source.State, span)
+		total += len(lists[i])
 	}
-	for _, span := range u.spans {
-		err := u.readAll(ctx, kv.Lasting.Span(span), 0, func(a client.KV) error {
-			p.annotations[strings.TrimPrefix(a.Key, kv.Lasting.Key(""))] = a
-			return nil
-		})
-		if err == nil {
-			err = p.compareSpan(ctx, span)
-		}
-		if err != nil {
+	flags, _ := u.source.State.Range(kv.Range{Span: kv.Lasting.Span(kv.Prefix("")), CountOnly: true})
+	p := &planner{plan: &plan{undoRun: u, comparedAt: kv.Revision(now.Revision)}, sourceHasFlags: flags.Count > 0,
+		progress: u.StartProgress("compared", total)}
+	defer p.progress.Finish()
+	if u.source.File != nil {
+		return p.plan, p.compareFile(ctx, lists[0])
+	}
+	for i, span := range u.spans {
+		if err := p.compareSpan(ctx, span, lists[i]); isDenied(err) {
+			// Replace the store's message, because it may name the hidden keys that hold Consul's flags.
+			return nil, exit.Errorf(exit.Denied, "nothing was changed; "+rightsHint, "you may not read all keys that "+
+				"%s may select; a pattern needs all keys with the text before its first *", u.Selection.String())
+		} else if err != nil {
 			return nil, err
 		}
 	}
-	return &p.plan, nil
+	return p.plan, nil
 }
 
-// compareSpan compares a range of keys, page by page. rest is the part that is still to be read from the store. Each
-// later page begins with the last key of the page before, which readPage omits. piece is the range that one page
-// covers.
-func (p *planner) compareSpan(ctx context.Context, rest kv.Span) error {
+// compareSpan compares a range of the store with the source's keys in it, page by page. Each later page begins with the
+// last key of the page before, because the next possible key could exceed the limit on a key's length.
+func (p *planner) compareSpan(ctx context.Context, rest kv.Span, old []kv.KeyValue) error {
 	for lastCompared := ""; ; {
-		live, more, err := p.readPage(ctx, rest, lastCompared)
+		live, more, err := p.readPage(ctx, rest, pageKeys)
 		if err != nil {
 			return err
 		}
-		piece := rest
-		if lastCompared != "" {
-			piece.Key = lastCompared + "\x00"
+		if len(live) > 0 && live[0].Key == lastCompared {
+			if live = live[1:]; more && len(live) == 0 { // the page had room only for that key
+				rest.Key = lastCompared + "\x00"
+				continue
+			}
 		}
-		if more && len(live) == 0 { // the page had room only for the key that was already compared
-			rest.Key, lastCompared = piece.Key, ""
-			continue
-		} else if more {
+		if more {
 			lastCompared = live[len(live)-1].Key
-			// Starting at lastCompared+"\x00" could exceed the limit on key length.
-			piece.End, rest.Key = lastCompared+"\x00", lastCompared
+			rest.Key = lastCompared
 		}
-		if p.comparePage(p.keysIn(p.source.State, piece), live); !more {
-			return nil
+		if old, err = p.comparePage(ctx, old, live, more); err != nil || !more {
+			return err
 		}
 	}
 }
 
-// readPage reads the first page of a span, and omits the key named by skipped. If a value in the page is lost, it reads
-// the values one by one.
-func (p *planner) readPage(ctx context.Context, span kv.Span, skipped string) (live []liveKey, more bool, _ error) {
-	read := func(opts ...client.ReadOption) (client.Keys, error) {
+// compareFile compares the keys of a file, which may lie anywhere in the store. Each page begins at a key of the file,
+// and is about as long as the useful part of the page before. So the work does not grow with the store's other keys.
+// A range that the user may not read whole is read in halves.
+func (p *planner) compareFile(ctx context.Context, keys []kv.KeyValue) error {
+	const minPageKeys = 16
+	p.items = make([]item, 0, len(keys))
+	var compared int
+	err := inHalves(keys, isRefusedWhole, func(old []kv.KeyValue) error {
+		for size := minPageKeys; len(old) > 0; {
+			live, more, err := p.readPage(ctx, spanOf(old), size)
+			if err != nil {
+				return err
+			}
+			p.isVacant = len(old) == len(keys) && len(live) == 0
+			rest, err := p.comparePage(ctx, old, live, more)
+			if err != nil {
+				return err
+			}
+			done := len(old) - len(rest)
+			old, compared, size = rest, compared+done, min(minPageKeys+2*done, pageKeys)
+		}
+		return nil
+	})
+	switch {
+	case !isRefusedWhole(err):
+		return err
+	case !isDenied(err):
+		return refusal(keys[compared].Key, err)
+	case !p.overwrite:
+		return exit.Errorf(exit.Denied, "nothing was written; --overwrite writes keys without comparing them; "+
+			rightsHint, "you may not read the key %s, so it cannot be compared", displayKey(keys[compared].Key))
+	}
+	p.annotations = nil
+	for i := range keys[compared:] {
+		p.add(&keys[compared+i], nil)
+		p.items[len(p.items)-1].state = notCompared
+	}
+	return nil
+}
+
+// spanOf returns the smallest span that has all of some sorted keys.
+func spanOf(keys []kv.KeyValue) kv.Span {
+	return kv.Span{Key: keys[0].Key, End: keys[len(keys)-1].Key + "\x00"}
+}
+
+// readPage reads up to size keys at the beginning of a span. If a value in the page is lost, it reads the values one by
+// one.
+func (p *planner) readPage(ctx context.Context, span kv.Span, size int) (live []liveKey, more bool, _ error) {
+	readWith := func(opts ...client.ReadOption) (client.Keys, error) {
 		return cli.WithinTimeout(ctx, p.Env, func(ctx context.Context) (client.Keys, error) {
-			return p.cluster.Page(ctx, client.From(span.Key, span.End), "", append(opts, client.PageSize(pageKeys))...)
+			return p.cluster.Page(ctx, client.From(span.Key, span.End), "", append(opts, client.PageSize(size))...)
 		})
 	}
-	page, err := read()
+	page, err := readWith()
 	lacksValues := isLost(err)
 	if lacksValues {
-		page, err = read(client.KeysOnly())
+		page, err = readWith(client.KeysOnly())
 	}
 	for _, k := range page.Keys {
 		entry := liveKey{KV: k}
 		if lacksValues && p.selects(k.Key) && err == nil {
 			entry, err = p.readKey(ctx, k)
 		}
-		if k.Key != skipped {
-			live = append(live, entry)
-		}
+		live = append(live, entry)
 	}
 	return live, page.More, err
 }
@@ -171,17 +233,41 @@ func (u *undoRun) readKey(ctx context.Context, k client.KV) (liveKey, error) {
 	return liveKey{KV: got.KV}, err
 }
 
-func isLost(err error) bool { return cli.KindOf(err) == "value-lost" }
+// readAnnotations reads the annotations of some sorted keys into p.annotations.
+func (p *planner) readAnnotations(ctx context.Context, keys []kv.KeyValue) error {
+	p.annotations = map[string]client.KV{}
+	return inHalves(keys, isTooLarge, func(keys []kv.KeyValue) error {
+		err := p.readAll(ctx, kv.Lasting.Span(spanOf(keys)), 0, func(a client.KV) error {
+			p.annotations[strings.TrimPrefix(a.Key, kv.Lasting.Key(""))] = a
+			return nil
+		})
+		if isTooLarge(err) && len(keys) == 1 {
+			return nil // the key is too long to have an annotation
+		}
+		return err
+	})
+}
 
-// comparePage compares the source's keys (old) with the store's keys (live). Both lists are sorted, and cover the same
-// range.
-func (p *planner) comparePage(old []kv.KeyValue, live []liveKey) {
-	defer p.progress.Add(len(old))
+// comparePage compares a page of the store's keys (live) with the source's keys (old), and returns those of the source
+// that lie beyond the page. Both lists are sorted. more reports whether another page follows.
+func (p *planner) comparePage(ctx context.Context, old []kv.KeyValue, live []liveKey, more bool) (rest []kv.KeyValue,
+	_ error) {
+	if more {
+		end := sort.Search(len(old), func(i int) bool { return old[i].Key > live[len(live)-1].Key })
+		old, rest = old[:end], old[end:]
+	}
+	if err := p.readAnnotations(ctx, old); err != nil {
+		return nil, err
+	}
+	p.progress.Add(len(old))
 	live = slices.DeleteFunc(live, func(k liveKey) bool { return k.Mod == 0 || !p.selects(k.Key) })
 	for len(old)+len(live) > 0 {
 		switch {
 		case len(old) == 0 || len(live) > 0 && live[0].Key < old[0].Key:
-			p.items = append(p.items, item{key: live[0].Key, state: createdSince, liveMod: kv.Revision(live[0].Mod)})
+			if p.source.File == nil { // a file does not say which keys there were
+				p.items = append(p.items,
+					item{key: live[0].Key, state: createdSince, liveMod: kv.Revision(live[0].Mod)})
+			}
 			live = live[1:]
 		case len(live) == 0 || old[0].Key < live[0].Key:
 			p.add(&old[0], nil)
@@ -191,43 +277,61 @@ func (p *planner) comparePage(old []kv.KeyValue, live []liveKey) {
 			old, live = old[1:], live[1:]
 		}
 	}
+	return rest, nil
 }
 
 // add compares a key of the source with the same key in the store, and adds the result to the plan. live is nil if the
-// store lacks the key.
+// store lacks the key. If the key has a lease in the source, planLeases has the last word.
 func (p *planner) add(old *kv.KeyValue, live *liveKey) {
-	if p.unblockedKeys[old.Key] {
+	if p.supplier.unblockedKeys[old.Key] {
 		p.unblockedCount++
 		return
 	}
-	it := item{key: old.Key, state: missing, create: old.Create, sourceMod: old.Mod, lease: old.Lease}
+	value := p.source.value(old.Key)
+	it := item{key: old.Key, state: missing, create: old.Create, sourceMod: old.Mod, lease: old.Lease,
+		size: int32(len(value))}
 	if live != nil {
-		it.liveMod, it.annotation = kv.Revision(live.Mod), p.restoredFlags(old, live)
-	} else if value := p.source.annotation(old); value != "" {
-		it.annotation = &client.RestoredValue{Value: []byte(value)}
+		it.liveMod, it.liveLease = kv.Revision(live.Mod), *cmp.Or(live.Lease, new(kv.LeaseID))
+		it.liveSize, it.annotation = int32(len(live.Text())), p.restoredFlags(old, live)
+	} else if flags := p.sourceFlags(old); flags != "" {
+		it.annotation = &client.RestoredValue{Value: []byte(flags)}
+	}
+	if p.source.File != nil {
+		it.sourceMod = 0
 	}
 	switch {
 	case live == nil:
 	case live.isLost:
-		if p.lost++; live.Lease != nil && *live.Lease != old.Lease { // a write would detach the key from its lease
+		p.lost++
+		it.liveSize = it.size                               // the size of a lost value is not reported
+		if it.liveLease != 0 && it.liveLease != old.Lease { // a write would detach the key from its lease
 			it.state = different
 		}
-	case it.annotation == nil && live.Text() == p.source.value(old.Key) && !p.leaseDiffers(old, live):
+	case it.annotation != nil || live.Text() != value || old.Lease == 0 && it.liveLease != 0:
+		it.state = different
+	case old.Lease == 0:
 		p.equal++
 		return
 	default:
-		it.state = different
+		it.state = equal
 	}
-	if old.Lease != 0 && !p.leaseExists(old.Lease) {
-		it.state = leaseEnded
-	}
+	it.growth = p.growth(&it)
 	p.items = append(p.items, it)
 }
 
-// leaseDiffers reports whether a key has a different lease in the store than in the source. That does not count if the
-// source's lease has ended, because the key's owner has then written the key again.
-func (p *planner) leaseDiffers(old *kv.KeyValue, live *liveKey) bool {
-	return *cmp.Or(live.Lease, new(kv.LeaseID)) != old.Lease && (old.Lease == 0 || p.leaseExists(old.Lease))
+// growth returns the bytes that the write of a key and of its annotation adds to a quota.
+func (p *planner) growth(it *item) int32 {
+	bytes := int(it.size - it.liveSize)
+	if it.liveMod == 0 {
+		bytes += len(it.key) + kv.KeyOverhead
+	}
+	if it.annotation != nil {
+		replaced, exists := p.annotations[it.key]
+		if bytes += len(it.annotation.Value) - len(replaced.Text()); !exists {
+			bytes += len(kv.Lasting.Key(it.key)) + kv.KeyOverhead
+		}
+	}
+	return int32(bytes)
 }
 
 // restoredFlags returns the annotation (a hidden key beside the key) that restores a key's Consul flags, or nil if the
@@ -241,7 +345,7 @@ func (p *planner) restoredFlags(old *kv.KeyValue, live *liveKey) *client.Restore
 	} else if liveFlags.Lease != nil {
 		restored.Lease = *liveFlags.Lease
 	}
-	sourceFlags := p.source.annotation(old)
+	sourceFlags := p.sourceFlags(old)
 	if liveFlags.Text() == sourceFlags {
 		return nil
 	}
@@ -252,9 +356,14 @@ func (p *planner) restoredFlags(old *kv.KeyValue, live *liveKey) *client.Restore
 	return restored
 }
 
-// leaseExists reports whether a lease of the source still exists in the store. If the source is from another cluster,
-// an equal id proves that only if the id is globally unique: kv.FirstUniqueLease or higher.
-func (p *planner) leaseExists(id kv.LeaseID) bool {
-	isSameCluster := p.source.Cluster == p.clusterID && p.clusterID != paxos.ClusterID{}
-	return p.leases[id] && (isSameCluster || id >= kv.FirstUniqueLease)
+// sourceFlags returns the value of the annotation that holds a key's Consul flags (kv.Lasting) in the source, or "". An
+// annotation that is older than the key belongs to a deleted key of that name.
+func (p *planner) sourceFlags(k *kv.KeyValue) string {
+	if !p.sourceHasFlags {
+		return ""
+	}
+	if a, has := p.source.State.Get(kv.Lasting.Key(k.Key)); has && a.Mod >= k.Create {
+		return a.Value
+	}
+	return ""
 }

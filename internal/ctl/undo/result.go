@@ -31,12 +31,11 @@ type result struct {
 	Different    int `json:"different"`
 	Equal        int `json:"equal"`
 	CreatedSince int `json:"created_since"`
+	NotCompared  int `json:"not_compared,omitempty"` // the user may not read them
 
-	// These count the keys by the outcome of their writes: written, changed by another writer since the comparison, or
-	// refused by the cluster.
+	// These count the keys by the outcome of their writes: written, or changed by another writer since the comparison.
 	Written   int `json:"keys"`
 	Conflicts int `json:"changed_meanwhile"`
-	Refused   int `json:"refused,omitempty"`
 	LeftOut   int `json:"left_out"` // the printed notes say why
 	// LeaseEnded counts the missing and different keys whose lease has ended. LeftOut includes them.
 	LeaseEnded int `json:"lease_ended"`
@@ -45,6 +44,8 @@ type result struct {
 	// Repaired counts the keys whose values the learners had lost to disk damage, and received from the source.
 	Repaired int          `json:"repaired,omitempty"`
 	Millis   paxos.Number `json:"took_ms"`
+	// Unchecked says what the plan could not check.
+	Unchecked []string `json:"unchecked,omitempty"`
 	// List holds the keys that are shown one by one: those of a plan that is only printed, or those whose writes
 	// failed.
 	List []listedKey `json:"list,omitempty"`
@@ -56,35 +57,45 @@ type listedKey struct {
 	State     keyState     `json:"state"`
 	Key       string       `json:"key"`
 	KeyBase64 client.Bytes `json:"key_base64,omitempty"`
-	// These are the revisions of the key's last change, in the source and in the store. 0 means that it is missing.
+	// These are the revisions of the key's last change, in the source and in the store. 0 means that it is missing, or
+	// that the source is a file.
 	SourceMod paxos.Number `json:"source_revision"`
 	LiveMod   paxos.Number `json:"revision"`
 }
 
-func (u *undoRun) newResult(p *plan, repaired int) *result {
+func (p *plan) newResult() *result {
 	r := &result{
-		Source:         u.source.Name,
-		SourceCluster:  u.source.Cluster,
-		SourceTime:     u.source.Time.UTC(),
-		SourceRevision: paxos.Number(u.source.State.Revision()),
-		Cluster:        u.clusterID,
+		Source:         p.source.Name,
+		SourceCluster:  p.source.Cluster,
+		SourceTime:     p.source.Time.UTC(),
+		SourceRevision: paxos.Number(p.source.State.Revision()),
+		Cluster:        p.clusterID,
 		ComparedAt:     paxos.Number(p.comparedAt),
 		Revision:       paxos.Number(p.comparedAt),
 		Missing:        p.count(missing),
 		Different:      p.count(different),
-		Equal:          p.equal,
+		Equal:          p.equal + p.count(equal),
 		CreatedSince:   p.count(createdSince),
+		NotCompared:    p.count(notCompared),
 		LeaseEnded:     p.count(leaseEnded),
-		Repaired:       repaired,
+		Repaired:       len(p.supplier.repaired),
 		reasons:        map[string]int{},
 	}
-	_, leased := u.catalogKeys(u.source.State)
+	_, leased := p.catalogKeys(p.source.State)
 	r.leaveOut(leased, whyLeased)
-	r.leaveOut(u.countReserved(u.source.State), whyReserved)
-	r.leaveOut(r.LeaseEnded, whyLeaseEnded)
+	r.leaveOut(p.countReserved(p.source.State), whyReserved)
+	for i := range p.items {
+		if it := &p.items[i]; it.state == leaseEnded {
+			r.leaveOut(1, p.leases[it.lease].whyNot)
+		}
+	}
+	if f := p.source.File; f != nil {
+		r.SourceRevision = paxos.Number(f.EtcdRevision)
+		r.leaveOut(f.Leased, whyLeasedInFile)
+	}
 	r.leaveOut(p.unblockedCount, whyUnblocked)
-	if repaired > 0 {
-		u.note("handed the lost values of %s to the learners", human.Count(repaired, "key"))
+	if r.Repaired > 0 {
+		p.note("handed the lost values of %s to the learners", human.Count(r.Repaired, "key"))
 	}
 	return r
 }
@@ -95,19 +106,24 @@ func (r *result) leaveOut(keys int, why string) {
 	}
 }
 
-// addOutcomes counts the outcomes of the plan's writes, the last of which made revision. Keys whose lease has ended
-// since the comparison are added to those that are left out.
-func (r *result) addOutcomes(p *plan, revision uint64) {
-	r.Written, r.Conflicts, r.Refused = p.count(written), p.count(changedSince), p.count(refused)
-	r.Revision = max(r.Revision, paxos.Number(revision))
+// addOutcomes counts the outcomes of the plan's writes. Keys whose lease has ended since the comparison are added to
+// those that are left out.
+func (r *result) addOutcomes(p *plan) {
+	r.Written, r.Conflicts = p.count(written), p.count(changedSince)
+	for _, it := range p.writes {
+		r.Revision = max(r.Revision, paxos.Number(it.liveMod))
+	}
 	ended := p.count(leaseEnded)
-	r.leaveOut(ended-r.LeaseEnded, whyLeaseEnded)
+	r.leaveOut(ended-r.LeaseEnded, whyLeaseRanOut)
 	r.LeaseEnded = ended
 }
 
 // heading names the source and the cluster.
 func (r *result) heading() string {
-	source, target := fmt.Sprintf("%s, at revision %d", r.Source, r.SourceRevision), "the cluster"
+	source, target := r.Source, "the cluster"
+	if r.SourceRevision != 0 {
+		source += fmt.Sprintf(", at revision %d", r.SourceRevision)
+	}
 	if !r.SourceTime.IsZero() {
 		source += r.SourceTime.Format(", of " + time.DateTime + " UTC")
 	}
@@ -150,11 +166,12 @@ func (r *result) listRows(row func(...any), liveTitle string) {
 	row()
 }
 
-// printPlan prints the keys whose state passes isListed, and the number of keys in each state.
-func (u *undoRun) printPlan(r *result, p *plan, isListed func(keyState) bool) error {
-	r.fillList(p, isListed)
-	u.noteOmissions(r)
-	return u.Print(r, func(row func(...any)) {
+// printPlan prints the number of keys in each state, and lists those that differ. The dry run of a restore lists all
+// keys that are not equal.
+func (p *plan) printPlan(r *result) error {
+	r.fillList(p, func(s keyState) bool { return s == different || s != equal && p.dryRun && p.source.File == nil })
+	defer p.noteOmissions(r)
+	return p.Print(r, func(row func(...any)) {
 		row(r.heading() + "\n")
 		r.listRows(row, "NOW")
 		row("MISSING", "DIFFERENT", "EQUAL", "CREATED SINCE", "LEFT OUT")
@@ -162,46 +179,43 @@ func (u *undoRun) printPlan(r *result, p *plan, isListed func(keyState) bool) er
 	})
 }
 
-// report prints what the writer has done. It returns an error if a key was refused, or was changed by another writer.
-func (u *undoRun) report(r *result, p *plan, refusal error) error {
-	u.RecordChange("%s of %s are written", human.Count(r.Written, "key"), r.Source)
+// report prints what the writer has done. It returns an error if another writer has changed a key.
+func (p *plan) report(r *result) error {
+	p.RecordChange("%s of %s are written", human.Count(r.Written, "key"), r.Source)
 	if r.Registrations > 0 {
-		u.note("restored %s in the catalog of services", human.Count(r.Registrations, "registration"))
+		p.note("restored %s in the catalog of services", human.Count(r.Registrations, "registration"))
 	}
-	u.noteOmissions(r)
-	r.fillList(p, func(s keyState) bool { return s == changedSince || s == refused })
-	r.Millis = paxos.Number(max(time.Since(u.startTime).Milliseconds(), 1))
-	err := u.Print(r, func(row func(...any)) {
+	r.fillList(p, func(s keyState) bool { return s == changedSince })
+	r.Millis = paxos.Number(max(time.Since(p.startTime).Milliseconds(), 1))
+	err := p.Print(r, func(row func(...any)) {
 		r.listRows(row, "WHEN COMPARED")
 		row("WRITTEN", "MISSING", "DIFFERENT", "EQUAL", "CREATED SINCE", "LEFT OUT", "REVISION", "TIME")
 		row(r.Written, r.Missing, r.Different, r.Equal, r.CreatedSince, r.LeftOut, r.Revision,
 			time.Duration(r.Millis)*time.Millisecond)
 	})
-	switch {
-	case err != nil:
-		return err
-	case refusal != nil:
-		return exit.Errorf(exit.Failure, "the other keys are written; raise --max-key-bytes or --max-value-bytes, and "+
-			"repeat the command", "the cluster has refused %s; the first is %w", human.Count(r.Refused, "key"), refusal)
-	case r.Conflicts > 0:
+	if p.noteOmissions(r); err == nil && r.Conflicts > 0 {
 		return exit.Errorf(exit.Conflict, "the other keys are written; --dry-run compares again",
 			"another writer has changed %s meanwhile, and that change stays", human.Count(r.Conflicts, "key"))
 	}
-	return nil
+	return err
 }
 
-// noteOmissions prints notes about the selected data of the source that the undo does not restore.
-func (u *undoRun) noteOmissions(r *result) {
-	for _, why := range slices.Sorted(maps.Keys(r.reasons)) {
-		u.Note("%s left out: %s", human.Count(r.reasons[why], "key"), why)
+// noteOmissions prints what was not checked, and then the selected data of the source that the undo does not restore.
+// Call it after the table, so that a user sees these lines last.
+func (p *plan) noteOmissions(r *result) {
+	for _, doubt := range r.Unchecked {
+		p.note("not checked: %s", doubt)
 	}
-	state := u.source.State
-	for _, flag := range u.unmatchedFlags(state) {
-		u.Note("warning: %s has no key for %s: check the spelling", u.source.Name, flag)
+	state := p.source.State
+	for _, flag := range p.unmatchedFlags(state) {
+		p.Note("warning: %s has no key for %s: check the spelling", p.source.Name, flag)
 	}
 	users, roles, leases := len(state.Users().Names()), len(state.Users().Roles()), state.Sizes().Leases
-	if slices.Contains(u.prefixes, "") && users+roles+leases > 0 {
-		u.Note("%s, %s and %s left out: only a restore of the whole cluster brings them back",
+	if slices.Contains(p.prefixes, "") && p.source.File == nil && users+roles+leases > 0 {
+		p.Note("%s, %s and %s left out: only a restore of the whole cluster brings them back",
 			human.Count(users, "user"), human.Count(roles, "role"), human.Count(leases, "lease"))
+	}
+	for _, why := range slices.Sorted(maps.Keys(r.reasons)) {
+		p.Note("%s left out: %s", human.Count(r.reasons[why], "key"), why)
 	}
 }

@@ -104,7 +104,7 @@ func (s *Selection) Needs(key string) bool {
 
 // keysIn returns the selected keys of a state within a span, without their values.
 func (s *Selection) keysIn(state *kv.View, span kv.Span) []kv.KeyValue {
-	found, _ := state.Range(kv.Range{Span: span, KeysOnly: true, NoCount: true}) // only old revisions can fail
+	found, _ := state.Range(kv.Range{Span: span, KeysOnly: true}) // only old revisions can fail
 	return slices.DeleteFunc(found.KVs, func(k kv.KeyValue) bool { return !s.selects(k.Key) })
 }
 

@@ -22,22 +22,25 @@ type Source struct {
 	State   *kv.View
 	// Base is the backup from which State was derived, or nil. It may have values that the learners have lost.
 	Base   *kv.View
-	IsEtcd bool // the state comes from etcd, and not from this store
+	IsEtcd bool  // the state of a restore comes from etcd, and not from this store
+	File   *File // nil unless the source is that of an import
+}
+
+// File describes the source of an import. Its State has the keys under the names that they get in the store. The
+// revisions of those keys mean nothing, and their leases are those of etcd's snapshot, which the import grants.
+type File struct {
+	// Leased counts the keys that State lacks, because the file does not say when their leases end.
+	Leased int
+	// Prefixes cover the names of the keys that come from etcd. EtcdRevision, unless it is 0, is the revision above
+	// which the store's must rise for them.
+	Prefixes     []string
+	EtcdRevision kv.Revision
 }
 
 // value loads the value of a key that exists. The caller must defer kv.Catch, because a failed load panics.
 func (s *Source) value(key string) string {
 	k, _ := s.State.Get(key)
 	return k.Value
-}
-
-// annotation returns the value of the annotation that holds a key's Consul flags (kv.Lasting), or "". An annotation
-// that is older than the key belongs to a deleted key of that name.
-func (s *Source) annotation(k *kv.KeyValue) string {
-	if a, has := s.State.Get(kv.Lasting.Key(k.Key)); has && a.Mod >= k.Create {
-		return a.Value
-	}
-	return ""
 }
 
 // pageKeys is the number of keys that one read asks for.

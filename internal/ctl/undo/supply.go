@@ -65,7 +65,7 @@ func (s *supplier) run(ctx context.Context) error {
 	// Ignore the error: a user who cannot reach the learners may still write keys. If the cluster is down, the write
 	// fails.
 	addresses, _ := s.env.AddressesOf(ctx, s.cluster, paxos.LearnerRole)
-	timeout := cmp.Or(s.env.Timeout, writeTimeout)
+	timeout := cmp.Or(s.env.Timeout, WriteTimeout)
 	for end := time.Now().Add(timeout); ; {
 		learners, err := s.fetchLosses(ctx, addresses)
 		if err != nil {
@@ -135,7 +135,7 @@ func (s *supplier) supply(ctx context.Context, l learnerLosses) error {
 		if value == "" || s.sent[d] {
 			continue
 		}
-		callCtx, cancel := context.WithTimeout(ctx, cmp.Or(s.env.Timeout, writeTimeout))
+		callCtx, cancel := context.WithTimeout(ctx, cmp.Or(s.env.Timeout, WriteTimeout))
 		err := s.cluster.SupplyValue(callCtx, l.address, value)
 		if cancel(); err != nil && !errors.Is(err, client.ErrNotFound) { // another learner may have been faster
 			return fmt.Errorf("hand the value of %s to the learner at %s: %w", human.Cell(d.key), l.address, err)
