@@ -70,7 +70,9 @@ func TestAmazonEndpointIsDualStackOnlyIfNamed(t *testing.T) {
 		"https://s3.dualstack.eu-west-1.amazonaws.com": "backups.s3.dualstack.eu-west-1.amazonaws.com",
 	} {
 		b, err := S3{Endpoint: endpoint, Region: "eu-west-1"}.bucket("backups", "")
-		testutil.Must(t, err, b.account.refresh(t.Context()))
+		testutil.Must(t, err)
+		_, err = b.account.keys(t.Context())
+		testutil.Must(t, err)
 		// With the region given, signing a URL sends no request.
 		if u, err := b.PresignedGetObject(t.Context(), "backups", "a", time.Minute, nil); err != nil || u.Host != want {
 			t.Errorf("endpoint %s: URL = %v, %v; want host %s", endpoint, u, err, want)

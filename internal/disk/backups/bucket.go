@@ -27,7 +27,7 @@ type S3 struct {
 	// Timeout, if not 0, limits each request with all its tries.
 	Timeout time.Duration
 	// Waiting, if not nil, is called every few seconds while a request has not succeeded. last is the error of the last
-	// try, or nil. Calls for different requests may overlap.
+	// try, or nil. It is a *SourceError while credentials are awaited. Calls for different requests may overlap.
 	Waiting func(waited time.Duration, last error)
 }
 
@@ -113,14 +113,17 @@ func (b *bucket) Prepare(ctx context.Context) error {
 	if err := b.retry(ctx, requestTimeout, b.listOne); err != nil {
 		return err
 	}
-	ctx, cancel := context.WithTimeout(ctx, waitingInterval)
-	defer cancel()
+	_ = b.send(ctx, waitingInterval, b.abortAbandonedUploads)
+	return nil
+}
+
+func (b *bucket) abortAbandonedUploads(ctx context.Context) (err error) {
 	for upload := range b.ListIncompleteUploads(ctx, b.name, b.key(namePrefix), true) {
 		if upload.Err == nil && time.Since(upload.Initiated) > abandonedUploadAge {
-			_ = b.AbortMultipartUpload(ctx, b.name, upload.Key, upload.UploadID)
+			err = errors.Join(err, b.AbortMultipartUpload(ctx, b.name, upload.Key, upload.UploadID))
 		}
 	}
-	return nil
+	return err
 }
 
 func (b *bucket) listOne(ctx context.Context) error {

@@ -30,7 +30,11 @@ type mockPlace struct {
 	backups.Place
 	*mockbucket.Store
 	credentials string
+	firstWait   *atomic.Pointer[error] // the error in the first call of S3.Waiting
 }
+
+// mockAddress is the mock's address in a simulated network.
+const mockAddress = "127.62.0.9:9000"
 
 func (m mockPlace) setToken(t *testing.T, token string) {
 	text := "[default]\naws_access_key_id = id\naws_secret_access_key = secret\naws_session_token = " + token
@@ -39,24 +43,28 @@ func (m mockPlace) setToken(t *testing.T, token string) {
 }
 
 func withMock(t *testing.T, test func(*testing.T, mockPlace)) {
-	m := mockPlace{Store: &mockbucket.Store{}, credentials: filepath.Join(t.TempDir(), "credentials")}
+	m := mockPlace{Store: &mockbucket.Store{}, credentials: filepath.Join(t.TempDir(), "credentials"),
+		firstWait: new(atomic.Pointer[error])}
 	m.setToken(t, "first")
 	for name, value := range map[string]string{"AWS_ACCESS_KEY_ID": "", "AWS_SECRET_ACCESS_KEY": "", "AWS_PROFILE": "",
-		"AWS_SHARED_CREDENTIALS_FILE": m.credentials} {
+		"AWS_SHARED_CREDENTIALS_FILE": m.credentials, "AWS_CONFIG_FILE": os.DevNull,
+		"AWS_EC2_METADATA_DISABLED": "true"} {
 		t.Setenv(name, value)
 	}
 	synctest.Test(t, func(t *testing.T) {
-		const address = "127.62.0.9:9000"
-		process := memnet.New().Start(netip.MustParseAddrPort(address).Addr())
+		process := memnet.New().Start(netip.MustParseAddrPort(mockAddress).Addr())
 		defer process.Kill()
 		host := network.New(process)
-		listener, err := host.Listen(t.Context(), address)
+		listener, err := host.Listen(t.Context(), mockAddress)
 		testutil.Must(t, err)
 		server := &http.Server{Handler: m.Store, ReadHeaderTimeout: time.Hour}
 		go func() { _ = server.Serve(listener) }()
 		defer server.Close()
-		m.Place, err = backups.At("s3://bucket/paxos", backups.S3{Endpoint: "http://" + address,
-			Dial: func(ctx context.Context, _, to string) (net.Conn, error) { return host.Dial(ctx, to, time.Second) }})
+		m.Place, err = backups.At("s3://bucket/paxos", backups.S3{Endpoint: "http://" + mockAddress,
+			Waiting: func(_ time.Duration, last error) { m.firstWait.CompareAndSwap(nil, &last) },
+			Dial: func(ctx context.Context, _, to string) (net.Conn, error) {
+				return host.Dial(ctx, to, time.Second)
+			}})
 		testutil.Must(t, err, m.Prepare(t.Context()))
 		defer m.Close()
 		test(t, m)
@@ -98,10 +106,9 @@ func isReadBack(r *http.Request) bool {
 }
 
 func TestUploadSurvivesFaults(t *testing.T) {
-	hang := func(_ http.ResponseWriter, r *http.Request, _ func(http.ResponseWriter)) { <-r.Context().Done() }
 	for name, fault := range map[string]mockbucket.Fault{
 		"throttled parts":       faultDuring(4*time.Minute, isSecondPart, mockbucket.Throttling),
-		"a hanging part":        faultDuring(time.Second, isSecondPart, hang),
+		"a hanging part":        faultDuring(time.Second, isSecondPart, silence),
 		"a lost completion":     faultDuring(time.Millisecond, mockbucket.IsCompletion, mockbucket.CutAnswer),
 		"a read-back that ends": faultDuring(time.Minute, isReadBack, mockbucket.CutAnswer),
 		"a slow completion": faultDuring(time.Second, mockbucket.IsCompletion,

@@ -28,7 +28,8 @@ const (
 
 	firstPause = 100 * time.Millisecond
 	maxPause   = 10 * time.Second
-	// A store that has never answered may have a wrong address, so it gets only firstContactTries short tries.
+	// A store that has never answered may have a wrong address, so it gets only firstContactTries short tries, and
+	// none begins after retrievalTimeout.
 	firstContactTries   = 3
 	firstContactTimeout = 10 * time.Second
 	// waitingInterval is how often S3.Waiting is called during one request.
@@ -41,6 +42,8 @@ var (
 
 	errNoSuchRange = errors.New("the object is shorter")
 	errNoBucket    = fmt.Errorf("no such bucket: %w", fs.ErrNotExist)
+	// errDenied is a refusal of the keys, or for a right that they lack. Some stores give both the same code.
+	errDenied = fmt.Errorf("denied: %w", ErrRefused)
 )
 
 // retry sends a request until it succeeds, is refused, or has failed for the retry period. limit applies to each try.
@@ -51,16 +54,22 @@ func (b *bucket) retry(ctx context.Context, limit time.Duration, request func(co
 	defer wait.end()
 	var failingSince time.Time
 	for tries, pause := 1, firstPause; ; tries, pause = tries+1, min(2*pause, maxPause) {
-		err := b.try(ctx, min(limit, wait.timeLeft()), request)
+		tryCtx, cancel := context.WithTimeout(ctx, wait.timeLeft())
+		err := b.try(tryCtx, limit, func(ctx context.Context) error {
+			wait.gotKeys()
+			return request(ctx)
+		})
+		cancel()
 		if err == nil {
 			return nil
 		} else if wait.failed(err); tries == 1 {
 			failingSince = time.Now()
 		}
+		isFirstContactOver := tries == firstContactTries || time.Since(wait.begun) >= retrievalTimeout
 		switch {
 		case ctx.Err() != nil:
 			return fmt.Errorf("aborted: %w; %v", context.Cause(ctx), err)
-		case !b.isTransient(err), !b.hasAnswered.Load() && tries == firstContactTries, wait.timeLeft() <= pause,
+		case !b.isTransient(err), !b.hasAnswered.Load() && isFirstContactOver, wait.timeLeft() <= pause,
 			b.Timeout == 0 && time.Since(failingSince) >= max(RetryPeriod, limit):
 			return err
 		}
@@ -68,8 +77,28 @@ func (b *bucket) retry(ctx context.Context, limit time.Duration, request func(co
 	}
 }
 
-// try sends a request once.
+// try gets credentials and sends a request. If the bucket refuses the keys, and their source has others by now, it
+// sends the request once more. limit applies only to the bucket: the sources of credentials have their own limits.
 func (b *bucket) try(ctx context.Context, limit time.Duration, request func(context.Context) error) error {
+	keys, err := b.account.keys(ctx)
+	if err != nil {
+		return err
+	}
+	answer := b.send(ctx, limit, request)
+	if !b.account.dropIfRefused(keys, answer) {
+		return answer
+	}
+	renewed, err := b.account.keys(ctx)
+	if err != nil {
+		return err
+	} else if renewed.Credentials == keys.Credentials {
+		return answer
+	}
+	return b.send(ctx, limit, request)
+}
+
+// send sends a request with the keys at hand. Every request to the bucket passes it.
+func (b *bucket) send(ctx context.Context, limit time.Duration, request func(context.Context) error) error {
 	begun := time.Now()
 	ctx, cancel := context.WithTimeout(ctx, limit)
 	defer cancel()
@@ -78,15 +107,13 @@ func (b *bucket) try(ctx context.Context, limit time.Duration, request func(cont
 			cancel()
 		}
 	}).Stop()
-	if err := b.account.refresh(ctx); err != nil {
-		return err
-	}
 	err := request(ctx)
 	if response, _ := errors.AsType[minio.ErrorResponse](err); slices.Contains(regionCodes, response.Code) {
 		err = request(ctx) // the library has just learned the bucket's region
 	}
 	if err != nil && ctx.Err() != nil {
-		err = fmt.Errorf("%s has not answered within %v", b.EndpointURL().Host, time.Since(begun).Round(time.Second))
+		err = fmt.Errorf("the bucket %s at %s has not answered within %v", b.name, b.EndpointURL().Host,
+			time.Since(begun).Round(time.Second))
 	}
 	return b.translateError(err)
 }
@@ -109,7 +136,11 @@ func (b *bucket) beginWait() *requestWait {
 		w.mu.Lock()
 		defer w.mu.Unlock()
 		if w.timer != nil && w.Waiting != nil {
-			w.Waiting(time.Since(w.begun).Round(time.Second), w.lastErr)
+			obstacle := w.lastErr
+			if source := b.account.awaited.Load(); source != nil && !errors.As(obstacle, new(*SourceError)) {
+				obstacle = &SourceError{*source, errors.New("no answer yet")}
+			}
+			w.Waiting(time.Since(w.begun).Round(time.Second), obstacle)
 			w.timer.Reset(waitingInterval)
 		}
 	})
@@ -120,6 +151,15 @@ func (w *requestWait) failed(err error) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	w.lastErr = err
+}
+
+// gotKeys forgets a failure of the source of credentials, because the request now waits for the bucket.
+func (w *requestWait) gotKeys() {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	if errors.As(w.lastErr, new(*SourceError)) {
+		w.lastErr = nil
+	}
 }
 
 func (w *requestWait) end() {
@@ -167,6 +207,8 @@ func (b *bucket) translateError(err error) error {
 	case status >= 500, status < 300, status == http.StatusRequestTimeout, status == http.StatusTooManyRequests,
 		code == "RequestTimeout", code == "IncompleteBody", code == "BadDigest", code == "SlowDown":
 		return withKind(ErrUnreachable, described)
+	case status == http.StatusUnauthorized, status == http.StatusForbidden, code == "InvalidToken":
+		return withKind(errDenied, described)
 	}
 	return withKind(ErrRefused, described)
 }

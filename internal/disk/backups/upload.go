@@ -153,9 +153,10 @@ func (u *bucketUpload) finalize(limit time.Duration, request func(context.Contex
 func (u *bucketUpload) abort() {
 	u.cancel()
 	if _ = u.awaitPart(); u.id != "" { // the part's error is just the cancellation
-		ctx, cancel := context.WithTimeout(context.WithoutCancel(u.ctx), cleanupTimeout)
-		defer cancel()
-		_ = u.bucket.AbortMultipartUpload(ctx, u.bucket.name, u.key, u.id) // otherwise a later Prepare does it
+		// After a failure, a later Prepare aborts the upload.
+		_ = u.bucket.send(context.WithoutCancel(u.ctx), cleanupTimeout, func(ctx context.Context) error {
+			return u.bucket.AbortMultipartUpload(ctx, u.bucket.name, u.key, u.id)
+		})
 		u.id = ""
 	}
 }

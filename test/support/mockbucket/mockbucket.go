@@ -115,6 +115,7 @@ func (s *Store) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		s.serve(w, r, body.Bytes())
 		return
 	}
+	r.Body = io.NopCloser(bytes.NewReader(body.Bytes()))
 	fault(w, r, func(w http.ResponseWriter) { s.serve(w, r, body.Bytes()) })
 }
 
