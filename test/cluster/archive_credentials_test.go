@@ -61,3 +61,13 @@ func TestFollowerOutlivesAnUnansweredRequestForCredentials(t *testing.T) {
 		c.wantRestoredKeys(1, location)
 	})
 }
+
+func TestSilentTokenServiceIsNotBlamedOnTheBucket(t *testing.T) {
+	withTokenService(t, func(int64) bool { return true }, func(c *driver, location string) {
+		code, out := c.ctl("restore --prefix key " + location)
+		if code != exit.Unavailable || !strings.Contains(out, "waiting for the token service at") ||
+			!strings.Contains(out, "cannot get credentials: the token service at") || strings.Contains(out, "bucket") {
+			c.t.Errorf("restore must fail with 5, and name only the token service; got %d:\n%s", code, out)
+		}
+	})
+}

@@ -209,6 +209,9 @@ func placeError(err error) error {
 			"the credentials have expired: %w", err)
 	case errors.Is(err, backups.ErrUsage), errors.Is(err, backups.ErrCredentials):
 		return exit.Usagef("%w", err)
+	case errors.As(err, new(*backups.SourceError)):
+		return exit.Errorf(exit.Unavailable, "check that source, and the AWS_… variables or the profile that name it",
+			"cannot get credentials: %w", err)
 	case errors.Is(err, backups.ErrUnreachable):
 		return exit.Errorf(exit.Unavailable, "is the S3 store reachable? See --s3-endpoint",
 			"the backup location does not answer: %w", err)

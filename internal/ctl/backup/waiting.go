@@ -2,6 +2,7 @@ package backup
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"net"
 	"sync"
@@ -44,7 +45,9 @@ type waitReporter struct {
 // add is the callback for backups.S3.Waiting.
 func (w *waitReporter) add(waited time.Duration, last error) {
 	text := fmt.Sprintf("waiting for the bucket for %v", waited)
-	if last != nil {
+	if e, ok := errors.AsType[*backups.SourceError](last); ok {
+		text = fmt.Sprintf("waiting for %s for %v: %v", e.Source, waited, e.Err)
+	} else if last != nil {
 		text += ": " + last.Error()
 	}
 	w.mu.Lock()

@@ -107,7 +107,7 @@ func CheckWhole(ctx context.Context, p Place, name string) error {
 // IsFileSpecific reports whether a failure to read concerns only that file, so that other files are worth trying.
 func IsFileSpecific(ctx context.Context, p Place, err error) bool {
 	if err == nil || ctx.Err() != nil || errors.Is(err, ErrExpired) || errors.Is(err, ErrCredentials) ||
-		errors.Is(err, errNoBucket) {
+		errors.Is(err, errNoBucket) || errors.As(err, new(*SourceError)) {
 		return false
 	}
 	return !errors.Is(err, ErrUnreachable) || p.Answers(ctx)
