@@ -158,7 +158,8 @@ func TestImportFromEtcdsSnapshotKeepsLeases(t *testing.T) {
 
 func TestImportsOfOneSnapshotShareNoLease(t *testing.T) {
 	runWithoutTLS(t, func(t *testing.T, c *driver) {
-		line := "import " + c.etcdSnapshot() + " --prefix /registry/ --to-prefix "
+		snapshot := c.etcdSnapshot()
+		line := "import " + snapshot + " --prefix /registry/ --to-prefix "
 		leaseOf := func(key string) kv.LeaseID { return *cmp.Or(c.getKey(key).Lease, new(kv.LeaseID)) }
 		c.mustCtl(line + "a/")
 		c.mustCtl(line + "b/")
@@ -171,6 +172,10 @@ func TestImportsOfOneSnapshotShareNoLease(t *testing.T) {
 			if c.mustCtl(line + prefix); leaseOf(prefix+"event") != want {
 				t.Errorf("%sevent has the lease %v, want %v", prefix, leaseOf(prefix+"event"), want)
 			}
+		}
+		c.wantUndo("--prefix /registry/ "+snapshot, exit.OK, undoReport{Missing: 1, Written: 1, LeaseEnded: 3})
+		if c.mustCtl("import " + snapshot + " --prefix /registry/ --to-prefix a"); leaseOf("aevent") == etcdLease {
+			t.Error("an import around a tenant's prefix has joined that tenant's lease")
 		}
 		before := c.revision()
 		c.mustCtl("put a/pod newer")

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"net/http"
 	"strings"
+	"sync"
 	"testing"
 
 	"paxos/client"
@@ -126,5 +127,27 @@ func TestImportComparesScatteredKeys(t *testing.T) {
 			`"equal": 2`, `"created_since": 0`)
 		c.wantValues("k/0500", "v", "k/0500a", "v", longest, "v")
 		c.wantRefusal("import "+c.tempFile("key,value\na,v\n"+longest+"z,v\n"), exit.Usage, "--max-key-bytes")
+		// Here the key that is too long is the first one of a later page.
+		file = "key,value\nk/0000,v\nk/0700" + longest + ",v\nk/0999,v\n"
+		c.wantRefusal("import "+c.tempFile(file), exit.Usage, "k/0700z")
+		withFlags := fmt.Sprintf(`[{"key":"a%[1]s","flags":0,"value":""},{"key":"b%[1]s","flags":1,"value":""}]`, longest[1:])
+		c.wantRefusal("import "+c.tempFile(withFlags), exit.Usage, "key bzz")
+	})
+}
+
+func TestImportsOfOneFileAtOnceBothSucceed(t *testing.T) {
+	runWithoutTLS(t, func(t *testing.T, c *driver) {
+		file := c.keysFile("k/", 300, "v")
+		var running sync.WaitGroup
+		for range 2 {
+			run := c.cluster.PreparePaxosctl("import", file)
+			running.Go(func() {
+				if got := run(t.Context()); got.Code != exit.OK {
+					t.Error(got)
+				}
+			})
+		}
+		running.Wait()
+		c.wantCount("k/", 300)
 	})
 }

@@ -23,6 +23,7 @@ import (
 	"paxos/client"
 	"paxos/internal/base/exit"
 	"paxos/internal/ctl/backup"
+	"paxos/internal/kv"
 	"paxos/paxos"
 	"paxos/test/support/memnet"
 	"paxos/test/support/testcluster"
@@ -210,9 +211,9 @@ func TestUndoGivesAKeyTheTimeThatItHasLeft(t *testing.T) {
 				notes := strings.Split(c.mustCtl("restore "+source), "\n")
 				c.wantTimeToLive("app/invite", 8*time.Minute)
 				c.wantValues("app/short", "", "app/shared1", "")
-				if last := notes[len(notes)-2]; !strings.Contains(last, "1 key left out") ||
-					!strings.Contains(last, "--ttl") {
-					t.Errorf("the last line is %q", last)
+				if last := notes[len(notes)-3:]; !strings.Contains(last[0], "--ttl") ||
+					!strings.Contains(last[1], "2 keys left out") {
+					t.Errorf("the last lines are %q", last)
 				}
 
 				c.mustCtl("del --prefix app/")
@@ -271,6 +272,9 @@ func TestUndoRestoresKeysOfEveryAPI(t *testing.T) {
 		c.wantUndo(backup+" --prefix x/ --overwrite", exit.OK, undoReport{Different: 1, Equal: 3, Written: 1})
 		c.must(m1.Consul("GET /v1/kv/x/held", "").Want(http.StatusOK, `"Flags":7`))
 		c.must(m1.Consul("GET /v1/kv/x/held", "").Want(http.StatusOK, session.ID))
+
+		flagsOnly := c.cluster.Paxosctl("export", "--prefix", kv.Lasting.Key("x/flagged")).Out
+		c.wantOutput("import "+c.tempFile(flagsOnly), exit.OK, "1 key left out", "the file lacks")
 
 		c.mustCtl("del --prefix x/")
 		c.restartWith("--max-value-bytes=4096")

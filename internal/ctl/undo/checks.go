@@ -24,29 +24,29 @@ import (
 // The checks find what would stop the writer, before anything is written. They do not repeat the cluster's rules on
 // sizes and rights, but send commands that must pass those rules and that never change a key.
 
-// checkOrigin refuses a source that is not from the past of this cluster.
-func (p *plan) checkOrigin(ctx context.Context) error {
-	name, origin := human.Cell(p.source.Name), p.source.Cluster
-	isAccepted := func() bool { return origin.IsZero() || origin == p.FromCluster || p.isRelated() }
-	ctx, cancel := p.WithTimeout(ctx)
+// checkOrigin refuses a source that is not from the past of this cluster, which is at the revision now.
+func (u *undoRun) checkOrigin(ctx context.Context, now kv.Revision) error {
+	name, origin := human.Cell(u.source.Name), u.source.Cluster
+	isAccepted := func() bool { return origin.IsZero() || origin == u.FromCluster || u.isRelated() }
+	ctx, cancel := u.WithTimeout(ctx)
 	defer cancel()
-	for !isAccepted() && !p.hasAncestors && sleep.For(ctx, retryPause) {
-		p.identify(ctx) // a client service learns the ancestors shortly after its start
+	for !isAccepted() && !u.hasAncestors && sleep.For(ctx, retryPause) {
+		u.identify(ctx) // a client service learns the ancestors shortly after its start
 	}
 	switch {
-	case p.source.IsEtcd && p.source.State.Revision() > p.comparedAt:
+	case u.source.IsEtcd && u.source.State.Revision() > now:
 		return exit.Errorf(exit.Usage, "nothing was changed; paxosctl import takes the same file, raises the "+
 			"revision and keeps the leases", "%s is from an etcd at revision %d, and not from the past of this "+
-			"cluster, which is at %d", name, p.source.State.Revision(), p.comparedAt)
+			"cluster, which is at %d", name, u.source.State.Revision(), now)
 	case isAccepted():
 		return nil
-	case !p.hasAncestors:
+	case !u.hasAncestors:
 		return exit.Errorf(exit.Unavailable, "nothing was changed; repeat the command, or add --from-cluster "+
 			origin.String(), "no client service has named the cluster's ancestors, so %s may be unrelated", name)
 	}
 	return exit.Errorf(exit.Usage, "nothing was changed; to write its keys here all the same, add --from-cluster "+
 		origin.String(), "%s is from cluster %s, which is not this cluster, %s, or one of its ancestors",
-		name, origin, p.clusterID)
+		name, origin, u.clusterID)
 }
 
 // check returns an error if the writes cannot all succeed. unchecked says what it could not find out.
@@ -71,9 +71,8 @@ func (p *plan) check(ctx context.Context) (unchecked []string, err error) {
 	if err != nil {
 		return nil, err
 	}
-	if n := p.count(notCompared); n > 0 {
-		unchecked = append(unchecked, fmt.Sprintf("what %s of the file would replace, and whether that leaves room: "+
-			"you may not read the first of them", human.Count(n, "key")))
+	if p.count(notCompared) > 0 {
+		unchecked = append(unchecked, "what the keys that are not compared replace, and whether they all have room")
 	}
 	doubt, err := checkRoom(list.Room, p.writes)
 	if doubt != "" {
@@ -85,8 +84,14 @@ func (p *plan) check(ctx context.Context) (unchecked []string, err error) {
 // checkSizes sends the longest key, the largest write and one with a time to live, each on a condition that never
 // holds. The cluster checks sizes before rights, so this needs none.
 func (p *plan) checkSizes(ctx context.Context) error {
+	keyBytes := func(it *item) int {
+		if it.annotation != nil {
+			return len(kv.Lasting.Key(it.key))
+		}
+		return len(it.key)
+	}
 	probes := []*item{
-		slices.MaxFunc(p.writes, func(a, b *item) int { return len(a.key) - len(b.key) }),
+		slices.MaxFunc(p.writes, func(a, b *item) int { return keyBytes(a) - keyBytes(b) }),
 		slices.MaxFunc(p.writes, func(a, b *item) int { return int(a.size - b.size) }),
 	}
 	expires := func(it *item) bool { return it.lease != 0 && !p.leases[it.lease].expires.IsZero() }
@@ -164,13 +169,14 @@ const (
 func checkQuotas(quotas []api.QuotaUsage, writes []*item) error {
 	for _, q := range quotas {
 		used, added := kv.Usage{Keys: int(q.Used.Keys), Bytes: int(q.Used.Bytes)}, kv.Usage{}
+		var assumption string
 		first := sort.Search(len(writes), func(i int) bool { return writes[i].key >= q.Prefix })
 		for _, it := range writes[first:] {
 			if !strings.HasPrefix(it.key, q.Prefix) {
 				break
 			}
-			if it.state == notCompared { // such keys may replace all that is there
-				used = kv.Usage{}
+			if it.state == notCompared {
+				used, assumption = kv.Usage{}, "even if the file replaced all keys that are there, "
 			}
 			if it.liveMod == 0 {
 				added.Keys++
@@ -180,7 +186,7 @@ func checkQuotas(quotas []api.QuotaUsage, writes []*item) error {
 		}
 		quota := kv.Quota{Prefix: q.Prefix, Label: q.Label, Bytes: int(q.Bytes), Keys: int(q.Keys)}
 		if fail := quota.CheckGrowth(used, added); fail != nil {
-			return exit.Errorf(exit.Unavailable, roomHint, "%s", fail.Detail)
+			return exit.Errorf(exit.Unavailable, roomHint, "%s%s", assumption, fail.Detail)
 		}
 	}
 	return nil
@@ -189,7 +195,7 @@ func checkQuotas(quotas []api.QuotaUsage, writes []*item) error {
 // checkRoom returns an error if the writes exceed the store's room. doubt is not empty if they may exceed it.
 func checkRoom(room *api.Room, writes []*item) (doubt string, _ error) {
 	if room == nil {
-		return "whether the store has room: its release does not report that", nil
+		return "the store's room, and a quota whose keys you may not all read: older nodes do not report these", nil
 	}
 	var need kv.Footprint
 	for _, it := range writes {

@@ -162,9 +162,6 @@ func (u *undoRun) undo(ctx context.Context) error {
 func (u *undoRun) makePlan(ctx context.Context) (*plan, *result, error) {
 	p, err := u.supplyAndCompare(ctx)
 	if err == nil {
-		err = p.checkOrigin(ctx)
-	}
-	if err == nil {
 		err = p.planLeases(ctx)
 	}
 	if err != nil {

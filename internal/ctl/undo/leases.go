@@ -1,11 +1,9 @@
 package undo
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"slices"
-	"strings"
 	"time"
 
 	"paxos/client"
@@ -43,22 +41,22 @@ func (p *plan) planLeases(ctx context.Context) error {
 		return err
 	}
 	p.leases = map[kv.LeaseID]*leasePlan{}
-	for id := range found {
-		// Every cluster counts its ids from 1. In an unrelated one, only a globally unique id names the same lease.
-		_, exists := slices.BinarySearch(live.Leases, id)
-		exists = exists && (p.isRelated() || id >= kv.FirstUniqueLease)
-		switch {
-		case p.source.File != nil && exists:
-			p.leases[id], err = p.planImportedLease(ctx, id, cmp.Or(found[id], id))
-		case p.source.File != nil:
-			p.leases[id], err = p.planImportedLease(ctx, id, found[id])
-		case exists:
-			p.leases[id] = &leasePlan{id: id}
-		default:
-			p.leases[id] = p.planEndedLease(id, paxos.LogTime(live.LogTime))
+	for id, candidate := range found {
+		if _, exists := slices.BinarySearch(live.Leases, id); exists && (candidate == 0 || p.source.File == nil) {
+			candidate = id
+		} else if p.source.File == nil {
+			candidate = 0
 		}
-		if err != nil {
+		old, _ := p.source.State.Lease(id)
+		switch mayJoin, err := p.mayJoin(ctx, &old, candidate, found[id] == candidate); {
+		case err != nil:
 			return err
+		case mayJoin:
+			p.leases[id] = &leasePlan{id: candidate}
+		case p.source.File != nil:
+			p.leases[id] = &leasePlan{grant: milliseconds(old.TTL)}
+		default:
+			p.leases[id] = p.planEndedLease(&old, paxos.LogTime(live.LogTime))
 		}
 	}
 	for i := range p.items {
@@ -82,16 +80,17 @@ func (l *leasePlan) stateOf(it *item) keyState {
 	return it.state
 }
 
-// planEndedLease plans for a lease that the store no longer has. Only a key that had the lease to itself can return.
-// now is the store's log time, or 0 if it is unknown.
-func (p *plan) planEndedLease(id kv.LeaseID, now paxos.LogTime) *leasePlan {
+// planEndedLease plans for a lease that the keys cannot join. Only a key that had the lease to itself can return.
+// now is the store's log time, or 0 from nodes that cannot restore a time to live.
+func (p *plan) planEndedLease(lease *kv.LeaseInfo, now paxos.LogTime) *leasePlan {
 	state := p.source.State
-	lease, _ := state.Lease(id)
 	var left time.Duration
 	switch {
 	case len(lease.Keys) > 1:
 		return &leasePlan{whyNot: whySharedLease}
-	case !state.IsTimeToLive(id) || now == 0:
+	case now == 0:
+		return &leasePlan{whyNot: whyOldNodes}
+	case !state.IsTimeToLive(lease.ID):
 	case p.isRelated(): // a successor continues its ancestor's log time
 		left = milliseconds(lease.Due) - milliseconds(max(now, state.Time()))
 	case !p.source.Time.IsZero():
@@ -108,30 +107,30 @@ func (p *plan) planEndedLease(id kv.LeaseID, now paxos.LogTime) *leasePlan {
 
 func milliseconds(t paxos.LogTime) time.Duration { return time.Duration(t) * time.Millisecond }
 
-// planImportedLease plans for a lease of etcd's snapshot. candidate is a lease of the store that an earlier run may
-// have granted for it, or 0. The keys join that lease only if no key outside the imported prefixes uses it, because
-// nobody may renew a lease without the right to write all its keys.
-func (p *plan) planImportedLease(ctx context.Context, id, candidate kv.LeaseID) (*leasePlan, error) {
-	old, _ := p.source.State.Lease(id)
-	fresh := &leasePlan{grant: milliseconds(old.TTL)}
-	if candidate == 0 {
-		return fresh, nil
+// mayJoin reports whether the keys of a lease of the source belong on the store's lease candidate, which may be 0.
+// hasEqualKey says that one of them is already there. Otherwise the same id may name a lease that other keys use, as
+// after an import for another tenant. Nobody may renew a lease without the right to write all its keys.
+func (p *plan) mayJoin(ctx context.Context, old *kv.LeaseInfo, candidate kv.LeaseID, hasEqualKey bool) (bool, error) {
+	switch {
+	case candidate == 0 || p.isRelated():
+		return candidate != 0, nil
+	case candidate < kv.FirstUniqueLease && (!hasEqualKey || p.source.File == nil):
+		return false, nil // every cluster counts its ids from 1
 	}
 	live, err := cli.WithinTimeout(ctx, p.Env, func(ctx context.Context) (client.Lease, error) {
 		return p.cluster.Lease(ctx, candidate)
 	})
-	isOutside := func(key string) bool {
-		hasPrefix := func(prefix string) bool { return strings.HasPrefix(kv.FlatName(key), prefix) }
-		return !slices.ContainsFunc(p.source.File.Prefixes, hasPrefix)
+	isForeign := func(key string) bool {
+		_, found := slices.BinarySearch(old.Keys, key)
+		return !found
 	}
 	switch {
 	case errors.Is(err, client.ErrNotFound):
-	case err != nil:
-		return nil, err
-	case live.TTL == int64(old.TTL) && !live.KeysHidden && !slices.ContainsFunc(live.Keys, isOutside):
-		return &leasePlan{id: candidate}, nil
+		return false, nil
+	case hasEqualKey:
+		return candidate == old.ID || live.TTL == int64(old.TTL), err
 	}
-	return fresh, nil
+	return !live.KeysHidden && !slices.ContainsFunc(live.Keys, isForeign), err
 }
 
 // grant grants a lease of etcd's snapshot, if that is still to do. It keeps the id if that is free, so that the lease's

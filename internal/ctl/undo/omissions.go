@@ -26,9 +26,11 @@ const (
 	whyRegistered = "their services or nodes are registered now; deregister these, and repeat the command"
 	whyUnblocked  = "the learners go on with the commands that have waited for their values; repeat the command " +
 		"to compare them"
-	whySharedLease = "the leases that they shared have ended; to get them without a lease, export them from an old " +
-		"revision or a restored cluster, and import that file with --leased"
+	whySharedLease = "their shared leases have ended or serve other keys; to get them without a lease, export them " +
+		"from an old revision or a restored cluster, and import that file with --leased"
 	whyNoTimeLeft   = "their leases have ended, and the time left is unknown or over; --ttl DURATION gives them one"
+	whyOldNodes     = "their leases have ended; to give them a time to live, upgrade the nodes"
+	whyNoSubject    = "they hold Consul's flags of keys that the file lacks; import them with those keys"
 	whyLeaseRanOut  = "their leases have ended during this run; repeat the command"
 	whyLeasedInFile = "the file does not say when their leases end; --leased writes them without a lease"
 
@@ -73,6 +75,17 @@ func (s *Selection) catalogKeys(state *kv.View) (keys []kv.KeyValue, leased int)
 		}
 	}
 	return keys, leased
+}
+
+// countOrphans counts the annotations with Consul's flags whose keys a state lacks.
+func countOrphans(state *kv.View) (n int) {
+	flags, _ := state.Range(kv.Range{Span: kv.Lasting.Span(kv.Prefix("")), KeysOnly: true})
+	for _, a := range flags.KVs {
+		if _, has := state.Get(strings.TrimPrefix(a.Key, kv.Lasting.Key(""))); !has {
+			n++
+		}
+	}
+	return n
 }
 
 // writeCatalog writes each registration that the cluster lacks. It keeps existing registrations, because they describe

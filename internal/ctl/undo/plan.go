@@ -103,6 +103,9 @@ func (u *undoRun) compare(ctx context.Context) (*plan, error) {
 	if u.CancelSlowWarning(); err != nil {
 		return nil, err
 	}
+	if err := u.checkOrigin(ctx, kv.Revision(now.Revision)); err != nil {
+		return nil, err
+	}
 	lists, total := make([][]kv.KeyValue, len(u.spans)), 0
 	for i, span := range u.spans {
 		lists[i] = u.keysIn(u.source.State, span)
@@ -145,47 +148,44 @@ func (p *planner) compareSpan(ctx context.Context, rest kv.Span, old []kv.KeyVal
 			lastCompared = live[len(live)-1].Key
 			rest.Key = lastCompared
 		}
-		if old, err = p.comparePage(ctx, old, live, more); err != nil || !more {
+		done, err := p.comparePage(ctx, old, live, more)
+		if old = old[done:]; err != nil || !more {
 			return err
 		}
 	}
 }
 
 // compareFile compares the keys of a file, which may lie anywhere in the store. Each page begins at a key of the file,
-// and is about as long as the useful part of the page before. So the work does not grow with the store's other keys.
-// A range that the user may not read whole is read in halves.
-func (p *planner) compareFile(ctx context.Context, keys []kv.KeyValue) error {
-	const minPageKeys = 16
-	p.items = make([]item, 0, len(keys))
-	var compared int
-	err := inHalves(keys, isRefusedWhole, func(old []kv.KeyValue) error {
-		for size := minPageKeys; len(old) > 0; {
-			live, more, err := p.readPage(ctx, spanOf(old), size)
-			if err != nil {
-				return err
-			}
-			p.isVacant = len(old) == len(keys) && len(live) == 0
-			rest, err := p.comparePage(ctx, old, live, more)
-			if err != nil {
-				return err
-			}
-			done := len(old) - len(rest)
-			old, compared, size = rest, compared+done, min(minPageKeys+2*done, pageKeys)
+// and is long only if the page before had many of them. So the work does not grow with the store's other keys. A range
+// that is refused, because the user may not read all of it, is halved.
+func (p *planner) compareFile(ctx context.Context, keys []kv.KeyValue) (err error) {
+	const minPageKeys = 500
+	total := len(keys)
+	p.items = make([]item, 0, total)
+	for width, size := total, minPageKeys; len(keys) > 0 && err == nil; {
+		old := keys[:min(width, len(keys))]
+		live, more, readErr := p.readPage(ctx, spanOf(old), size)
+		if isRefusedWhole(readErr) && len(old) > 1 {
+			width = len(old) / 2
+		} else if err = readErr; err == nil {
+			p.isVacant = len(old) == total && len(live) == 0
+			var done int
+			done, err = p.comparePage(ctx, old, live, more)
+			keys, width, size = keys[done:], 2*len(old), min(minPageKeys+2*done, pageKeys)
 		}
-		return nil
-	})
+	}
 	switch {
 	case !isRefusedWhole(err):
 		return err
 	case !isDenied(err):
-		return refusal(keys[compared].Key, err)
+		return refusal(keys[0].Key, err)
 	case !p.overwrite:
 		return exit.Errorf(exit.Denied, "nothing was written; --overwrite writes keys without comparing them; "+
-			rightsHint, "you may not read the key %s, so it cannot be compared", displayKey(keys[compared].Key))
+			rightsHint, "you may not read the key %s, so it cannot be compared", displayKey(keys[0].Key))
 	}
 	p.annotations = nil
-	for i := range keys[compared:] {
-		p.add(&keys[compared+i], nil)
+	for i := range keys {
+		p.add(&keys[i], nil)
 		p.items[len(p.items)-1].state = notCompared
 	}
 	return nil
@@ -248,18 +248,17 @@ func (p *planner) readAnnotations(ctx context.Context, keys []kv.KeyValue) error
 	})
 }
 
-// comparePage compares a page of the store's keys (live) with the source's keys (old), and returns those of the source
-// that lie beyond the page. Both lists are sorted. more reports whether another page follows.
-func (p *planner) comparePage(ctx context.Context, old []kv.KeyValue, live []liveKey, more bool) (rest []kv.KeyValue,
-	_ error) {
+// comparePage compares a page of the store's keys (live) with the source's keys (old), and returns how many of the
+// source's keys the page covers. Both lists are sorted. more reports whether another page follows.
+func (p *planner) comparePage(ctx context.Context, old []kv.KeyValue, live []liveKey, more bool) (int, error) {
 	if more {
-		end := sort.Search(len(old), func(i int) bool { return old[i].Key > live[len(live)-1].Key })
-		old, rest = old[:end], old[end:]
+		old = old[:sort.Search(len(old), func(i int) bool { return old[i].Key > live[len(live)-1].Key })]
 	}
 	if err := p.readAnnotations(ctx, old); err != nil {
-		return nil, err
+		return 0, err
 	}
-	p.progress.Add(len(old))
+	done := len(old)
+	p.progress.Add(done)
 	live = slices.DeleteFunc(live, func(k liveKey) bool { return k.Mod == 0 || !p.selects(k.Key) })
 	for len(old)+len(live) > 0 {
 		switch {
@@ -277,7 +276,7 @@ func (p *planner) comparePage(ctx context.Context, old []kv.KeyValue, live []liv
 			old, live = old[1:], live[1:]
 		}
 	}
-	return rest, nil
+	return done, nil
 }
 
 // add compares a key of the source with the same key in the store, and adds the result to the plan. live is nil if the

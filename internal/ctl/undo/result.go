@@ -92,6 +92,7 @@ func (p *plan) newResult() *result {
 	if f := p.source.File; f != nil {
 		r.SourceRevision = paxos.Number(f.EtcdRevision)
 		r.leaveOut(f.Leased, whyLeasedInFile)
+		r.leaveOut(countOrphans(p.source.State), whyNoSubject)
 	}
 	r.leaveOut(p.unblockedCount, whyUnblocked)
 	if r.Repaired > 0 {
@@ -130,7 +131,7 @@ func (r *result) heading() string {
 	if !r.SourceCluster.IsZero() && r.SourceCluster == r.Cluster {
 		source += ", of the same cluster"
 	} else if !r.SourceCluster.IsZero() {
-		source += fmt.Sprintf(", of another cluster: %s", r.SourceCluster)
+		source += fmt.Sprintf(", of cluster %s", r.SourceCluster)
 	}
 	if !r.Cluster.IsZero() {
 		target = "cluster " + r.Cluster.String()
@@ -169,13 +170,21 @@ func (r *result) listRows(row func(...any), liveTitle string) {
 // printPlan prints the number of keys in each state, and lists those that differ. The dry run of a restore lists all
 // keys that are not equal.
 func (p *plan) printPlan(r *result) error {
+	if p.dryRun && p.raisesRevision() {
+		p.note("the import would raise the revision above etcd's, and end the watches of %q", p.source.File.Prefixes)
+	}
 	r.fillList(p, func(s keyState) bool { return s == different || s != equal && p.dryRun && p.source.File == nil })
 	defer p.noteOmissions(r)
 	return p.Print(r, func(row func(...any)) {
 		row(r.heading() + "\n")
 		r.listRows(row, "NOW")
-		row("MISSING", "DIFFERENT", "EQUAL", "CREATED SINCE", "LEFT OUT")
-		row(r.Missing, r.Different, r.Equal, r.CreatedSince, r.LeftOut)
+		titles, counts := []any{"MISSING", "DIFFERENT", "EQUAL", "CREATED SINCE", "LEFT OUT"},
+			[]any{r.Missing, r.Different, r.Equal, r.CreatedSince, r.LeftOut}
+		if r.NotCompared > 0 {
+			titles, counts = append(titles, "NOT COMPARED"), append(counts, r.NotCompared)
+		}
+		row(titles...)
+		row(counts...)
 	})
 }
 

@@ -31,8 +31,7 @@ type Source struct {
 type File struct {
 	// Leased counts the keys that State lacks, because the file does not say when their leases end.
 	Leased int
-	// Prefixes cover the names of the keys that come from etcd. EtcdRevision, unless it is 0, is the revision above
-	// which the store's must rise for them.
+	// EtcdRevision, unless it is 0, is the revision above which the store's must rise for the names with Prefixes.
 	Prefixes     []string
 	EtcdRevision kv.Revision
 }

@@ -256,15 +256,17 @@ func (p *plan) recordOutcome(ctx context.Context, op keyWrite, result client.Res
 		op.state = leaseEnded
 	case kind != "condition-failed":
 		return result.Err
-	case !op.mayBeApplied:
-		op.state = changedSince
-	default: // the key may have been changed by an earlier attempt of this write
+	default: // the key may have been written by an earlier attempt of this write, or by a second run of the command
 		live, err := p.readKey(ctx, client.KV{Key: op.key})
-		if err != nil {
+		switch {
+		case err != nil:
 			return err
-		}
-		if op.state = changedSince; live.Mod != 0 && live.Text() == string(op.command.Restore.Value) {
+		case live.Mod == 0 || live.Text() != string(op.command.Restore.Value) || (live.Lease == nil) != (op.lease == 0):
+			op.state = changedSince
+		case op.mayBeApplied:
 			op.state, op.liveMod = written, kv.Revision(live.Mod)
+		default:
+			op.state = equal
 		}
 	}
 	return nil
