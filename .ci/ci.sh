@@ -70,7 +70,7 @@ race_clusters='FrontEndsShare|ClientResumes|CounterUnderKills'
 part race 1700
 part_race() {
   local concurrent
-  concurrent=$(packages '\./(client|gossip|internal/(base/(budget|network)|node(/transport)?|http/calls|'\
+  concurrent=$(packages '\./(client|gossip|internal/(base/(budget|network)|node(/transport)?|wire/calls|'\
 'store(/flat|/learners|/logins|/catalog)?|security/(tlsnet|auditlog)|frontend/rest/(reads|writes)))')
   prepare_race
   compile -race $concurrent

@@ -3,7 +3,7 @@ package client
 import (
 	"time"
 
-	"paxos/internal/http/calls"
+	"paxos/internal/wire/calls"
 )
 
 // StreamAtOnce makes the first command open a stream.

@@ -8,8 +8,8 @@ import (
 	"time"
 
 	"paxos/internal/base/silence"
-	"paxos/internal/http/calls"
 	"paxos/internal/wire"
+	"paxos/internal/wire/calls"
 )
 
 // A stream is a long-lived connection to a client service. It carries many commands at once, as binary frames (package

@@ -9,10 +9,10 @@ import (
 	"paxos/client/api"
 	"paxos/internal/base/codec"
 	"paxos/internal/base/silence"
-	"paxos/internal/http/calls"
 	"paxos/internal/kv"
 	"paxos/internal/kvjson"
 	"paxos/internal/wire"
+	"paxos/internal/wire/calls"
 	"paxos/paxos"
 )
 

@@ -15,7 +15,7 @@ import (
 	"paxos/client/api"
 	"paxos/internal/base/sleep"
 	"paxos/internal/disk/snapshot"
-	"paxos/internal/node/httpbase"
+	"paxos/internal/node/httpio"
 	"paxos/internal/rsm/custom"
 	"paxos/internal/security/access"
 	"paxos/learner"
@@ -42,7 +42,7 @@ func (r *Replica) Init(ctx context.Context) error {
 // withAccessAdvice rewords the refusal to create a partly open cluster in terms of Config, and returns other errors
 // unchanged.
 func withAccessAdvice(err error) error {
-	if p, ok := errors.AsType[*httpbase.ProblemDetails](err); ok && p.Kind() == "open-cluster" {
+	if p, ok := errors.AsType[*httpio.ProblemDetails](err); ok && p.Kind() == "open-cluster" {
 		return fmt.Errorf("%s; %s", p.Detail, access.Advice(true))
 	}
 	return err
@@ -252,7 +252,7 @@ func (r *Replica) initialAcceptor(ctx context.Context) (*service, error) {
 }
 
 func isConflict(err error) bool {
-	problem, ok := errors.AsType[*httpbase.ProblemDetails](err)
+	problem, ok := errors.AsType[*httpio.ProblemDetails](err)
 	return ok && problem.Status == http.StatusConflict
 }
 

@@ -12,7 +12,6 @@ import (
 	"github.com/gin-gonic/gin"
 
 	"paxos/internal/cluster/local"
-	"paxos/internal/node/httpbase"
 	"paxos/internal/node/httpio"
 	"paxos/internal/store/storeio"
 	"paxos/paxos"
@@ -25,13 +24,13 @@ const (
 )
 
 // faultsFor returns the fault injector for a request. It returns an error unless the cluster is local and the request
-// came over loopback. httpbase.Guard has already refused foreign origins.
+// came over loopback. httpio.Guard has already refused foreign origins.
 func (s *Server) faultsFor(c *gin.Context) (*local.Faults, error) {
 	r := c.Request
 	host, _, _ := net.SplitHostPort(r.RemoteAddr)
 	proxied := r.Header["X-Forwarded-For"] != nil || r.Header["Forwarded"] != nil
-	if s.Faults == nil || !httpbase.OverLoopback(r) || !net.ParseIP(host).IsLoopback() || proxied {
-		return nil, httpbase.NewProblem("not-local", http.StatusForbidden,
+	if s.Faults == nil || !httpio.OverLoopback(r) || !net.ParseIP(host).IsLoopback() || proxied {
+		return nil, httpio.NewProblem("not-local", http.StatusForbidden,
 			"faults are possible only in a local cluster, and only from its own host",
 			"paxosctl local up starts such a cluster")
 	}
@@ -50,7 +49,7 @@ func (s *Server) PostFault(c *gin.Context) error {
 		Node    paxos.NodeID    `json:"node"`
 		Seconds int             `json:"seconds"`
 	}
-	if err := httpio.ReadJSON(c, httpbase.SmallRequestBytes, &request, hint); err != nil {
+	if err := httpio.ReadJSON(c, httpio.SmallRequestBytes, &request, hint); err != nil {
 		return err
 	}
 	switch {

@@ -9,7 +9,6 @@ import (
 
 	"paxos/client/api"
 	"paxos/internal/cluster/diagnose"
-	"paxos/internal/node/httpbase"
 	"paxos/internal/node/httpio"
 	"paxos/internal/node/serve"
 	"paxos/internal/page/observe"
@@ -28,7 +27,7 @@ func (s *Server) GetFeed(c *gin.Context) error {
 	}
 	subscription, err := s.feed.Subscribe()
 	if err != nil {
-		return httpbase.NewProblem("too-many-pages", http.StatusServiceUnavailable,
+		return httpio.NewProblem("too-many-pages", http.StatusServiceUnavailable,
 			fmt.Sprintf("%d pages are open at %s already", observe.MaxSubscribers, s.Settings.ID),
 			"close some, or use another client service")
 	}
@@ -90,7 +89,7 @@ func (s *Server) GetNode(c *gin.Context) error {
 	}
 	body, err := s.source.Get(c.Request.Context(), t, "/view-logs")
 	if err != nil {
-		return httpbase.NewProblem(string(serve.NoAnswer), http.StatusBadGateway, err.Error(),
+		return httpio.NewProblem(string(serve.NoAnswer), http.StatusBadGateway, err.Error(),
 			"paxosctl explain says what helps")
 	}
 	httpio.WriteBody(c, http.StatusOK, "application/json", body)
@@ -104,6 +103,6 @@ func (s *Server) target(name string) (none diagnose.Target, _ error) {
 			return t, nil
 		}
 	}
-	return none, httpbase.NewProblem("not-found", http.StatusNotFound, fmt.Sprintf("there is no node %.64q", name),
+	return none, httpio.NewProblem("not-found", http.StatusNotFound, fmt.Sprintf("there is no node %.64q", name),
 		"GET /gossip/nodes lists the nodes")
 }

@@ -13,7 +13,6 @@ import (
 
 	"github.com/gin-gonic/gin"
 
-	"paxos/internal/node/httpbase"
 	"paxos/internal/node/httpio"
 	"paxos/internal/page/ui"
 )
@@ -61,7 +60,7 @@ func GetFile(c *gin.Context) error {
 	}
 	f, ok := files()[name]
 	if !ok {
-		return httpbase.NewProblem("not-found", http.StatusNotFound, "the page has no such file", "open /ui/")
+		return httpio.NewProblem("not-found", http.StatusNotFound, "the page has no such file", "open /ui/")
 	}
 	Protect(c, contentPolicy)
 	c.Header("Cache-Control", "no-cache")

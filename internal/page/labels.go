@@ -14,11 +14,9 @@ import (
 	"paxos/internal/cluster/diagnose"
 	"paxos/internal/cluster/local"
 	"paxos/internal/kv"
-	"paxos/internal/node/httpbase"
 	"paxos/internal/node/httpio"
 	"paxos/internal/page/observe"
 	"paxos/internal/store"
-	"paxos/internal/store/storehttp"
 	"paxos/internal/store/storeio"
 	"paxos/paxos"
 )
@@ -100,7 +98,7 @@ func (s *Server) GetValues(c *gin.Context) error {
 	}
 	permissions, err := s.permissionsAfter(ctx, newest-1, storeio.CallerOf(c))
 	if err != nil {
-		return httpbase.NewProblem("no-learner", http.StatusServiceUnavailable,
+		return httpio.NewProblem("no-learner", http.StatusServiceUnavailable,
 			fmt.Sprintf("no learner confirms your rights as of slot %d", newest-1), "paxosctl explain says what helps")
 	}
 	for i, l := range labels {
@@ -122,7 +120,7 @@ func (s *Server) permissionsAfter(ctx context.Context, slot paxos.Slot, caller s
 	if err != nil {
 		return nil, err
 	}
-	fresh := client.SessionAfter(storehttp.SessionToken(slot))
+	fresh := client.SessionAfter(storeio.SessionToken(slot))
 	auth, err := c.Auth(ctx, fresh)
 	if err != nil {
 		return nil, err

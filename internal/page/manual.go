@@ -13,7 +13,6 @@ import (
 
 	"paxos/internal/base/human"
 	"paxos/internal/cluster/diagnose"
-	"paxos/internal/node/httpbase"
 	"paxos/internal/node/httpio"
 	"paxos/internal/node/serve"
 	"paxos/internal/store/storeio"
@@ -52,7 +51,7 @@ func (s *Server) PostManual(c *gin.Context) error {
 	if err := s.checkManualRequest(c.Request.Context(), manual); err != nil {
 		return err
 	}
-	body, err := httpio.ReadBody(c, httpbase.SmallRequestBytes)
+	body, err := httpio.ReadBody(c, httpio.SmallRequestBytes)
 	if err != nil {
 		return err
 	}
@@ -62,7 +61,7 @@ func (s *Server) PostManual(c *gin.Context) error {
 	}
 	answer, err := sender.send(c.Request.Context(), manual, body)
 	if err != nil {
-		return httpbase.NewProblem(string(serve.NoAnswer), http.StatusBadGateway,
+		return httpio.NewProblem(string(serve.NoAnswer), http.StatusBadGateway,
 			fmt.Sprintf("%s does not answer: %v", target.ID, err), "paxosctl explain says what helps")
 	}
 	return storeio.Reply(c, http.StatusOK, answer)
@@ -75,7 +74,7 @@ func (s *Server) checkManualRequest(ctx context.Context, manual manualRequest) e
 		return newScenePlayingError()
 	}
 	if manual == manualRequests["hold"] && !s.Configuration().Complete() {
-		return httpbase.NewProblem("change-under-way", http.StatusConflict, "the members are changing",
+		return httpio.NewProblem("change-under-way", http.StatusConflict, "the members are changing",
 			"try again when paxosctl member list shows that the change is complete")
 	}
 	return nil

@@ -11,7 +11,6 @@ import (
 	"github.com/gin-gonic/gin"
 
 	"paxos/client"
-	"paxos/internal/node/httpbase"
 	"paxos/internal/node/httpio"
 	"paxos/internal/page/scene"
 	"paxos/internal/store/storeio"
@@ -105,7 +104,7 @@ func (s *Server) awaitCleanup(ctx context.Context) {
 }
 
 func newScenePlayingError() error {
-	return httpbase.NewProblem("scene-playing", http.StatusConflict, "another scene is playing",
+	return httpio.NewProblem("scene-playing", http.StatusConflict, "another scene is playing",
 		"wait for its end, or close its page")
 }
 
@@ -114,7 +113,7 @@ func newScenePlayingError() error {
 func (s *Server) stageFor(c *gin.Context) (*scene.Scene, *scene.Stage, error) {
 	sc := scene.Find(c.Param("name"))
 	if sc == nil || sc.Interactive {
-		return nil, nil, httpbase.NewProblem("not-found", http.StatusNotFound,
+		return nil, nil, httpio.NewProblem("not-found", http.StatusNotFound,
 			fmt.Sprintf("there is no scene %.40q with a script", c.Param("name")),
 			"GET /ui/api/scenes lists the scenes")
 	}

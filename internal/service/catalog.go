@@ -15,7 +15,7 @@ import (
 	"paxos/gossip"
 	"paxos/internal/base/network"
 	"paxos/internal/frontend/dns"
-	"paxos/internal/node/httpbase"
+	"paxos/internal/node/httpio"
 	"paxos/internal/node/routes"
 	"paxos/internal/store"
 	"paxos/internal/store/catalog"
@@ -110,9 +110,9 @@ func (n *storeNode) addCatalogTask() {
 	})
 	if e.dnsTCP != nil {
 		server := &dns.Server{Catalog: n.Catalog, Log: n.Faults.Logger(), Memory: n.Budget.Memory}
-		limits := httpbase.ConnectionLimits{MaxOpen: n.Settings.MaxConnections, Budget: n.Budget}
+		limits := httpio.ConnectionLimits{MaxOpen: n.Settings.MaxConnections, Budget: n.Budget}
 		e.tasks = append(e.tasks, func(ctx context.Context, _ *routes.Server) {
-			server.Serve(ctx, httpbase.LimitConnections(e.dnsTCP, limits), e.dnsUDP)
+			server.Serve(ctx, httpio.LimitConnections(e.dnsTCP, limits), e.dnsUDP)
 		})
 	}
 }

@@ -11,7 +11,7 @@ import (
 
 	"paxos/client/api"
 	"paxos/internal/base/sleep"
-	"paxos/internal/node/httpbase"
+	"paxos/internal/node/httpio"
 	"paxos/internal/security/certs"
 	"paxos/paxos"
 )
@@ -77,6 +77,6 @@ func (p proposers) request(ctx context.Context, id paxos.NodeID, method, path st
 	}
 	var problem api.Problem
 	// The detail is optional.
-	_ = json.NewDecoder(io.LimitReader(response.Body, httpbase.SmallRequestBytes)).Decode(&problem)
+	_ = json.NewDecoder(io.LimitReader(response.Body, httpio.SmallRequestBytes)).Decode(&problem)
 	return fmt.Errorf("%s answers %s: %s", id, response.Status, problem.Detail)
 }

@@ -14,9 +14,9 @@ import (
 
 	"paxos/internal/audit"
 	"paxos/internal/base/failpoint"
+	"paxos/internal/base/ginmode"
 	"paxos/internal/base/logging"
 	"paxos/internal/cluster/local"
-	"paxos/internal/http/ginmode"
 	"paxos/internal/node/assembly"
 	"paxos/internal/node/routes"
 	"paxos/internal/store/storeconfig"

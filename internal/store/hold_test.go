@@ -8,12 +8,12 @@ import (
 	"testing/synctest"
 	"time"
 
-	"paxos/internal/http/calls"
 	"paxos/internal/kv"
 	"paxos/internal/node"
 	"paxos/internal/node/config"
 	"paxos/internal/node/serve"
 	"paxos/internal/store/storeconfig"
+	"paxos/internal/wire/calls"
 	"paxos/paxos"
 )
 

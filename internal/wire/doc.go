@@ -2,7 +2,7 @@
 // client service, and reads, from a client service to a learner. This comment specifies both, also for clients in other
 // languages.
 //
-// The package handles neither connections nor the meaning of a command: internal/http/calls sends calls over both
+// The package handles neither connections nor the meaning of a command: internal/wire/calls sends calls over both
 // streams, internal/frontend/rest/streams serves them, and package kv decodes commands. The streams of protocol
 // messages are in internal/node/transport.
 //

@@ -204,8 +204,8 @@ func TestEveryProblemIsDocumented(t *testing.T) {
 			}
 		}
 	}
-	sources := []string{"internal/http/*/*.go", "internal/node/*/*.go", "internal/frontend/rest/*.go",
-		"internal/frontend/rest/*/*.go", "internal/store/*.go", "internal/store/storehttp/*.go", "internal/page/*.go",
+	sources := []string{"internal/wire/*/*.go", "internal/node/*/*.go", "internal/frontend/rest/*.go",
+		"internal/frontend/rest/*/*.go", "internal/store/*.go", "internal/store/storeio/*.go", "internal/page/*.go",
 		"internal/kv/*.go"}
 	for _, p := range readPages(t, sources...) {
 		for _, m := range problemCodePattern.FindAllStringSubmatch(strings.Join(p.lines, "\n"), -1) {
@@ -214,7 +214,7 @@ func TestEveryProblemIsDocumented(t *testing.T) {
 			}
 		}
 	}
-	delete(returned, string(serve.Behind)) // httpbase.Problem returns not-applied-yet for it
+	delete(returned, string(serve.Behind)) // httpio.Problem returns not-applied-yet for it
 	delete(returned, kv.FailQuota)         // reported as disk-full
 	delete(returned, kv.FailSlowed)        // reported as overloaded
 	for kind := range returned {

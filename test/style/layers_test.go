@@ -9,7 +9,7 @@ import (
 )
 
 // folders is the order of the folders of internal. Each may import only the folders before it.
-var folders = []string{"base", "rsm", "security", "http", "disk", "node", "store", "cluster", "page", "frontend",
+var folders = []string{"base", "rsm", "security", "disk", "node", "store", "cluster", "page", "frontend",
 	"service", "ctl"}
 
 func TestImportsBetweenFoldersPointOneWay(t *testing.T) {

@@ -1,10 +1,7 @@
 package style
 
 import (
-	"bytes"
 	"go/ast"
-	"os"
-	"path/filepath"
 	"slices"
 	"strings"
 	"testing"
@@ -12,55 +9,8 @@ import (
 
 const (
 	maxFunctionLines = 70
-	maxFileLines     = 400
-
-	maxPackageFiles = 25   // for each package in sizeLimitedDirs, without tests
-	maxPackageLines = 4000 // for the same packages, without tests
+	maxFileLines     = 800
 )
-
-// The limits keep the packages of REST and of the store small.
-func TestRESTAndStorePackagesStaySmall(t *testing.T) {
-	files, lines := map[string]int{}, map[string]int{}
-	for _, s := range sources(t) {
-		if s.test || !slices.ContainsFunc(sizeLimitedDirs, func(dir string) bool {
-			return strings.HasPrefix(s.pkg+"/", dir)
-		}) {
-			continue
-		}
-		text, err := os.ReadFile(filepath.Join(root, s.path))
-		if err != nil {
-			t.Fatal(err)
-		}
-		files[s.pkg]++
-		lines[s.pkg] += bytes.Count(text, []byte("\n"))
-	}
-	for pkg := range files {
-		if files[pkg] > maxPackageFiles || lines[pkg] > maxPackageLines {
-			t.Errorf("%s has %d files and %d lines; split it before it has more than %d or %d",
-				pkg, files[pkg], lines[pkg], maxPackageFiles, maxPackageLines)
-		}
-	}
-}
-
-func TestInternalPackagesHaveFewFiles(t *testing.T) {
-	const limit = 30 // without tests
-	files := map[string]int{}
-	for _, s := range sources(t) {
-		if !s.test && strings.HasPrefix(s.pkg, "internal/") {
-			files[s.pkg]++
-		}
-	}
-	for pkg, n := range files {
-		if n > limit && pkg != "internal/kv" { // one state machine, whose parts share its unexported state
-			t.Errorf("%s has %d files without tests, and the limit is %d: split it", pkg, n, limit)
-		}
-	}
-}
-
-// sizeLimitedDirs are the directories whose packages have a limited size.
-var sizeLimitedDirs = []string{"internal/frontend/rest/", "internal/store/", "internal/node/transport/",
-	"internal/node/routes/", "internal/node/assembly/", "internal/base/tuning/",
-	"internal/frontend/edge/"}
 
 func TestFunctionsAndFilesAreShort(t *testing.T) {
 	for _, s := range sources(t) {

@@ -45,7 +45,7 @@ type Connection struct {
 	portSlot, file, memory, surplus Hold
 }
 
-// ConnectionOf returns the reservations of a connection from httpbase.LimitConnections, and nil for any other.
+// ConnectionOf returns the reservations of a connection from httpio.LimitConnections, and nil for any other.
 func ConnectionOf(conn any) *Connection {
 	if counted, ok := conn.(interface{ Held() *Connection }); ok {
 		return counted.Held()

@@ -5,7 +5,6 @@ import (
 	"testing"
 	"time"
 
-	"paxos/internal/ctl/plans"
 	"paxos/internal/kv"
 )
 
@@ -43,17 +42,17 @@ func TestRestoreWarnsOfRevisionsThatMayBeTooLongOrTooLow(t *testing.T) {
 	for _, c := range []struct {
 		state     *kv.View
 		year      int
-		revisions plans.Revisions
+		revisions revisionKind
 		want      string
 	}{
-		{short, 2030, plans.ShortRevisions, ""},
-		{short, 2099, plans.ShortRevisions, "this machine's clock"},
-		{long, 2030, plans.ShortRevisions, "restore --prefix"},
-		{kv.New().View(), 2030, plans.ShortRevisions, "--long-revisions"},
-		{kv.New().View(), 2030, plans.LongRevisions, ""},
+		{short, 2030, shortRevisions, ""},
+		{short, 2099, shortRevisions, "this machine's clock"},
+		{long, 2030, shortRevisions, "restore --prefix"},
+		{kv.New().View(), 2030, shortRevisions, "--long-revisions"},
+		{kv.New().View(), 2030, longRevisions, ""},
 	} {
 		next := c.state.Successor(uint64(time.Date(c.year, 1, 1, 0, 0, 0, 0, time.UTC).UnixMicro()))
-		got := (&loadedBackup{state: c.state}).revisionWarning(plans.Restore{Revisions: c.revisions}, next)
+		got := (&loadedBackup{state: c.state}).revisionWarning(restorePlan{Revisions: c.revisions}, next)
 		if !strings.Contains(got, c.want) || (got == "") != (c.want == "") {
 			t.Errorf("revision %d in %d: got %q, want %q", c.state.Revision(), c.year, got, c.want)
 		}

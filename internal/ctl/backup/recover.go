@@ -16,7 +16,6 @@ import (
 	"paxos/internal/base/sleep"
 	"paxos/internal/cluster/diagnose"
 	"paxos/internal/ctl/cli"
-	"paxos/internal/ctl/plans"
 	"paxos/internal/disk/packs"
 	"paxos/internal/disk/salvage"
 	"paxos/internal/kv"
@@ -40,7 +39,7 @@ type recoverCmd struct {
 	cluster    *cli.Cluster
 	onProgress func() // restarts the timer of stallLimit
 
-	plan         *plans.Recovery   // the members of the old cluster and of the new one
+	plan         *recoveryPlan     // the members of the old cluster and of the new one
 	givenSources []*salvage.Source // from the command line
 	options      salvage.Options
 	sources      []*salvage.Source // the running nodes, and then givenSources
@@ -48,7 +47,7 @@ type recoverCmd struct {
 }
 
 type recoverResult struct {
-	Plan    *plans.Recovery `json:"plan"`
+	Plan    *recoveryPlan   `json:"plan"`
 	Cluster paxos.ClusterID `json:"cluster"`
 	// Replaced lists the clusters that the new one replaces, the latest first.
 	Replaced []paxos.ClusterID `json:"replaced"`
@@ -194,7 +193,7 @@ func (r *recoverCmd) makePlan(ctx context.Context, onto, without []paxos.NodeID)
 			reportedDisks = append(reportedDisks, m.Disks...)
 		}
 	}
-	r.plan, err = plans.NewRecovery(st.Nodes, reportedDisks, onto, without)
+	r.plan, err = planRecovery(st.Nodes, reportedDisks, onto, without)
 	return err
 }
 

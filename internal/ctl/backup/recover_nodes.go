@@ -6,7 +6,6 @@ import (
 	"slices"
 
 	"paxos/client/api"
-	"paxos/internal/ctl/plans"
 	"paxos/internal/disk/salvage"
 	"paxos/internal/kv"
 	"paxos/paxos"
@@ -49,26 +48,26 @@ func (r *recoverCmd) nodeSources(ctx context.Context) (sources []*salvage.Source
 }
 
 // hasUnreadJournal reports whether an acceptor's journal is damaged, and its directory is not among the given sources.
-func (r *recoverCmd) hasUnreadJournal(s *plans.Survivor) bool {
+func (r *recoverCmd) hasUnreadJournal(s *survivor) bool {
 	return s.State.Damaged && !slices.ContainsFunc(r.givenSources, func(named *salvage.Source) bool {
 		return named.Store != 0 && (named.Store == s.State.Store || s.State.Store == 0)
 	})
 }
 
 // holdingOf returns the description that all sources made from a running node share.
-func holdingOf(s *plans.Survivor) salvage.Holding {
+func holdingOf(s *survivor) salvage.Holding {
 	return salvage.Holding{Name: string(s.ID), Cluster: s.ClusterID(), Running: true, History: s.State.History}
 }
 
 // damagedNode returns a source without data, which only makes the plan report the node's damaged disk.
-func damagedNode(s *plans.Survivor, base paxos.Slot, advice string) *salvage.Source {
+func damagedNode(s *survivor, base paxos.Slot, advice string) *salvage.Source {
 	return &salvage.Source{Holding: salvage.Holding{Name: string(s.ID) + "'s disk", Cluster: s.ClusterID(),
 		Base: base, Damage: advice}}
 }
 
 // learnerSources returns a learner's state as a source. If the learner had a later state that is now damaged
 // (State.Lost is its slot), a second source reports that.
-func (r *recoverCmd) learnerSources(s *plans.Survivor) []*salvage.Source {
+func (r *recoverCmd) learnerSources(s *survivor) []*salvage.Source {
 	source := &salvage.Source{Holding: holdingOf(s)}
 	source.Base, source.Live = max(s.State.Applied, 1)-1, s.State.CaughtUp
 	source.Revision = kv.Revision(s.Health.Revision)
@@ -96,7 +95,7 @@ func (r *recoverCmd) learnerSources(s *plans.Survivor) []*salvage.Source {
 }
 
 // fetchState reads the state of a learner that has left its cluster.
-func (r *recoverCmd) fetchState(ctx context.Context, s *plans.Survivor, spill kv.Spill) (*kv.View, error) {
+func (r *recoverCmd) fetchState(ctx context.Context, s *survivor, spill kv.Spill) (*kv.View, error) {
 	from, err := r.cluster.LeftState(ctx, s.Address)
 	if err != nil {
 		return nil, err
@@ -113,7 +112,7 @@ func (r *recoverCmd) fetchState(ctx context.Context, s *plans.Survivor, spill kv
 
 // acceptorSource returns an acceptor's votes from a slot on as a source. Their values are fetched again when they are
 // needed.
-func (r *recoverCmd) acceptorSource(ctx context.Context, s *plans.Survivor, from paxos.Slot) (*salvage.Source, error) {
+func (r *recoverCmd) acceptorSource(ctx context.Context, s *survivor, from paxos.Slot) (*salvage.Source, error) {
 	source := &salvage.Source{Holding: holdingOf(s)}
 	source.Optional, source.Chosen = true, max(s.State.Chosen, s.State.Floor, 1)-1
 	var page paxos.Voted
@@ -139,7 +138,7 @@ func (r *recoverCmd) acceptorSource(ctx context.Context, s *plans.Survivor, from
 }
 
 // eachVote calls visit for each of an acceptor's votes that has a value, from a slot on. It fetches them page by page.
-func (r *recoverCmd) eachVote(ctx context.Context, s *plans.Survivor, from paxos.Slot,
+func (r *recoverCmd) eachVote(ctx context.Context, s *survivor, from paxos.Slot,
 	visit func(paxos.Vote) error) (err error) {
 	for page := (paxos.Voted{Next: from, More: true}); page.More && err == nil; {
 		page, err = r.fetchVotes(ctx, s, page.Next)
@@ -152,7 +151,7 @@ func (r *recoverCmd) eachVote(ctx context.Context, s *plans.Survivor, from paxos
 	return err
 }
 
-func (r *recoverCmd) fetchVotes(ctx context.Context, s *plans.Survivor, from paxos.Slot) (paxos.Voted, error) {
+func (r *recoverCmd) fetchVotes(ctx context.Context, s *survivor, from paxos.Slot) (paxos.Voted, error) {
 	ctx, cancel := context.WithTimeout(ctx, stallLimit)
 	defer cancel()
 	defer r.onProgress()

@@ -14,7 +14,6 @@ import (
 	"paxos/internal/base/sleep"
 	"paxos/internal/cluster/diagnose"
 	"paxos/internal/ctl/cli"
-	"paxos/internal/ctl/plans"
 	"paxos/internal/disk/salvage"
 	"paxos/internal/disk/snapshot"
 	"paxos/internal/kv"
@@ -136,7 +135,7 @@ func (r *recoverCmd) formCluster(ctx context.Context, cluster paxos.ClusterID, n
 		}
 		r.Note("%s has the state", id)
 	}
-	for _, disk := range plans.JoinOrder(c) {
+	for _, disk := range joinOrder(c) {
 		if p.HasJoined(disk.Acceptor) {
 			continue
 		}

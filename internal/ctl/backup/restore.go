@@ -9,7 +9,6 @@ import (
 
 	"paxos/internal/base/exit"
 	"paxos/internal/ctl/cli"
-	"paxos/internal/ctl/plans"
 	"paxos/internal/ctl/undo"
 	"paxos/internal/disk/etcddb"
 	"paxos/internal/disk/snapshot"
@@ -163,10 +162,10 @@ type loadedBackup struct {
 // revisionWarning says why the revisions of the new cluster may be too long or too low, or returns "". A restored
 // cluster's revisions start at a number derived from the clock, so that they exceed the old cluster's. That number has
 // at most 14 digits (short revisions), or 16 with --long-revisions. next is the new cluster's first state.
-func (b *loadedBackup) revisionWarning(plan plans.Restore, next firstState) string {
+func (b *loadedBackup) revisionWarning(plan restorePlan, next firstState) string {
 	const tooLong = "revisions have more than 14 digits, which Lua rounds, "
 	switch view, hasKeys := b.state.(*kv.View); {
-	case !hasKeys || plan.Revisions != plans.ShortRevisions:
+	case !hasKeys || plan.Revisions != shortRevisions:
 	case view.Revision() >= kv.FirstLongRevision:
 		return tooLong + "as in the backup. For short ones, write the keys into a new cluster with restore --prefix"
 	case next.(*kv.View).Revision() >= kv.FirstLongRevision:

@@ -9,7 +9,6 @@ import (
 	"paxos/internal/base/exit"
 	"paxos/internal/cluster/diagnose"
 	"paxos/internal/ctl/cli"
-	"paxos/internal/ctl/plans"
 	"paxos/internal/kv"
 	"paxos/paxos"
 )
@@ -27,7 +26,7 @@ func (r *restoreCmd) run(cmd *cobra.Command) error {
 }
 
 // awaitPlan plans the restore as soon as enough nodes answer.
-func (r *restoreCmd) awaitPlan(ctx context.Context, p *cli.Cluster) (nodes []diagnose.NodeStatus, plan plans.Restore,
+func (r *restoreCmd) awaitPlan(ctx context.Context, p *cli.Cluster) (nodes []diagnose.NodeStatus, plan restorePlan,
 	err error) {
 	err = r.AwaitNodes(ctx, func() error {
 		list, err := r.Nodes(ctx, p)

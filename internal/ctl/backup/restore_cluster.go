@@ -15,7 +15,6 @@ import (
 	"paxos/internal/base/human"
 	"paxos/internal/cluster/diagnose"
 	"paxos/internal/ctl/cli"
-	"paxos/internal/ctl/plans"
 	"paxos/internal/disk/snapshot"
 	"paxos/internal/kv"
 	"paxos/paxos"
@@ -122,18 +121,18 @@ func (r *restoreCmd) printResult(out RestoreResult, hasKeys bool) error {
 
 // newPlan plans the restore. It refuses to resume an interrupted restore if this run would compute a different
 // first state, because all learners must begin with the same state.
-func (r *restoreCmd) newPlan(nodes []diagnose.NodeStatus) (plans.Restore, error) {
-	wanted := plans.ShortRevisions
+func (r *restoreCmd) newPlan(nodes []diagnose.NodeStatus) (restorePlan, error) {
+	wanted := shortRevisions
 	if r.longRevisions {
-		wanted = plans.LongRevisions
+		wanted = longRevisions
 	}
-	plan, err := plans.NewRestore(nodes, r.backup.digest, wanted)
+	plan, err := planRestore(nodes, r.backup.digest, wanted)
 	switch {
 	case err != nil:
-	case r.longRevisions && plan.Revisions == plans.ShortRevisions:
-		err = exit.Errorf(exit.Conflict, plans.ExistingClusterHint,
+	case r.longRevisions && plan.Revisions == shortRevisions:
+		err = exit.Errorf(exit.Conflict, existingClusterHint,
 			"the restore of cluster %s began without --long-revisions", plan.Cluster)
-	case plan.Revisions == plans.EarlierRevisions && r.backup.etcd != nil && len(plan.Learners) > 0:
+	case plan.Revisions == earlierRevisions && r.backup.etcd != nil && len(plan.Learners) > 0:
 		err = exit.Errorf(exit.Conflict, "nothing was changed; repeat the command with the paxosctl of that release",
 			"an earlier release began the restore of cluster %s, and reads etcd's files differently", plan.Cluster)
 	}
@@ -143,7 +142,7 @@ func (r *restoreCmd) newPlan(nodes []diagnose.NodeStatus) (plans.Restore, error)
 // installState installs the state on the plan's learners concurrently, and returns those that took it. It fails if
 // fewer than plan.Needed learners then hold the state. Otherwise a learner that failed to install the state fetches it
 // from another learner later.
-func (r *restoreCmd) installState(ctx context.Context, p *cli.Cluster, plan plans.Restore, b *loadedBackup,
+func (r *restoreCmd) installState(ctx context.Context, p *cli.Cluster, plan restorePlan, b *loadedBackup,
 	state firstState) ([]paxos.NodeID, error) {
 	header := snapshot.Header{Cluster: plan.Cluster, Config: plan.Config.Stamp(), Slot: state.Applied() - 1}
 	type answer struct {
@@ -220,7 +219,7 @@ func noteProgress(pr *cli.Printer, format string, args ...any) {
 }
 
 // formCluster asks the acceptors to form the new cluster, with a log that begins at the first slot after state.
-func (r *restoreCmd) formCluster(ctx context.Context, p *cli.Cluster, plan plans.Restore,
+func (r *restoreCmd) formCluster(ctx context.Context, p *cli.Cluster, plan restorePlan,
 	state firstState) (client.Initialised, error) {
 	if r.Timeout == 0 {
 		var cancel context.CancelFunc
@@ -237,7 +236,7 @@ func (r *restoreCmd) formCluster(ctx context.Context, p *cli.Cluster, plan plans
 			return p.Begin(ctx, address, request)
 		})
 	if err == nil && formed.Cluster != plan.Cluster {
-		return formed, exit.Errorf(exit.Conflict, "somebody else made a cluster meanwhile; "+plans.ExistingClusterHint,
+		return formed, exit.Errorf(exit.Conflict, "somebody else made a cluster meanwhile; "+existingClusterHint,
 			"the acceptors belong to cluster %s", formed.Cluster)
 	}
 	return formed, err

@@ -11,7 +11,6 @@ import (
 	"os"
 
 	"paxos/internal/base/exit"
-	"paxos/internal/ctl/plans"
 	"paxos/internal/disk/scratch"
 	"paxos/internal/disk/snapshot"
 	"paxos/internal/kv"
@@ -97,13 +96,13 @@ type firstState interface {
 }
 
 // newFirstState converts the state of a backup into the state with which the planned cluster begins.
-func newFirstState(b *loadedBackup, plan plans.Restore) firstState {
+func newFirstState(b *loadedBackup, plan restorePlan) firstState {
 	now := plan.Cluster.RestoredAt()
 	if customState, ok := b.state.(*custom.State); ok {
 		return customState.Successor(now)
 	}
 	view := b.state.(*kv.View).WithAncestors(b.header.Cluster)
-	if plan.Revisions != plans.ShortRevisions {
+	if plan.Revisions != shortRevisions {
 		return view.LongSuccessor(now)
 	}
 	return view.Successor(now)

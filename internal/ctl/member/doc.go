@@ -1,3 +1,3 @@
-// Package member has the commands that create a cluster or change its members: init, member and recover. Package plans
-// chooses their steps.
+// Package member has the commands that create a cluster or change its members: init and member. Package membership
+// chooses the steps of a change.
 package member

@@ -14,7 +14,7 @@ import (
 	"paxos/internal/node/serve"
 	"paxos/internal/store"
 	"paxos/internal/store/catalog"
-	"paxos/internal/store/storehttp"
+	"paxos/internal/store/storeio"
 	"paxos/paxos"
 )
 
@@ -139,7 +139,7 @@ func errorAnswer(err error) answer {
 	case kv.FailDenied:
 		status, text = http.StatusForbidden, "Permission denied: "+text
 	case serve.BadRequest, serve.TooLarge, store.TooManyLogins, kv.FailTooLarge, kv.FailResult, kv.FailWork:
-		status = storehttp.Problem(e).Status
+		status = storeio.Problem(e).Status
 	case kv.FailNoLease:
 		text = "invalid session: " + text
 	case serve.Overloaded, serve.NoQuorum, serve.NotApplied, serve.NotInitialised:

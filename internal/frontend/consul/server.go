@@ -19,10 +19,10 @@ import (
 	"paxos/internal/base/metrics"
 	"paxos/internal/base/timing"
 	"paxos/internal/frontend/edge"
-	"paxos/internal/node/httpbase"
+	"paxos/internal/node/httpio"
 	"paxos/internal/node/serve"
 	"paxos/internal/security/auditlog"
-	"paxos/internal/store/storehttp"
+	"paxos/internal/store/storeio"
 	"paxos/paxos"
 )
 
@@ -44,7 +44,7 @@ type Server struct {
 
 	routes   []route
 	http     *http.Server
-	conns    *httpbase.Queue
+	conns    *httpio.Queue
 	serveCtx context.Context // ends when Shutdown begins
 	stop     context.CancelFunc
 
@@ -66,7 +66,7 @@ type route struct {
 
 // New returns a server.
 func New(p *edge.Parts) *Server {
-	s := &Server{Parts: p, MinTTL: minTTL, conns: httpbase.NewQueue()}
+	s := &Server{Parts: p, MinTTL: minTTL, conns: httpio.NewQueue()}
 	s.serveCtx, s.stop = context.WithCancel(context.Background())
 	s.http = p.NewHTTPServer(http.HandlerFunc(s.serveHTTP))
 	add := s.addRoute
@@ -182,7 +182,7 @@ func (s *Server) serve(ctx context.Context, route *route, r *request, body *edge
 		return route.handle(ctx, r)
 	}
 	r.caller, r.auditEntry.Verb = r.peer.Origin(), route.auditVerb
-	r.caller.Unaudited, r.caller.Trace = true, storehttp.TraceOf(r.header)
+	r.caller.Unaudited, r.caller.Trace = true, storeio.TraceOf(r.header)
 	call := s.Store.NewCall(r.caller, r.credentials)
 	for call.Next(ctx) {
 		// A connection beyond the memory budget (a surplus one) may only keep sessions and checks alive. Next may have

@@ -8,11 +8,11 @@ import (
 	"time"
 
 	"paxos/internal/base/budget"
-	"paxos/internal/node/httpbase"
+	"paxos/internal/node/httpio"
 	"paxos/internal/security/certs"
 	"paxos/internal/security/tlsnet"
 	"paxos/internal/store"
-	"paxos/internal/store/storehttp"
+	"paxos/internal/store/storeio"
 )
 
 // Peer is the other side of a connection. It is the connection's RemoteAddr.
@@ -44,7 +44,7 @@ func (p *Peer) Origin() store.Caller {
 
 // Credentials returns the credentials of a request. authorization is its Authorization header, a bare token, or empty.
 func (p *Peer) Credentials(authorization string) store.Credentials {
-	return storehttp.Credentials(authorization, p.Address, p.Names)
+	return storeio.Credentials(authorization, p.Address, p.Names)
 }
 
 type peerKey struct{}
@@ -68,9 +68,9 @@ func (c *Conn) RemoteAddr() net.Addr { return c.Peer }
 // does not restrict the size of an answer, nor the time between two writes.
 func (c *Conn) Write(b []byte) (int, error) {
 	defer c.Peer.link.End()
-	return httpbase.WriteInParts(b, httpbase.PartBytes, func(part []byte) (int, error) {
+	return httpio.WriteInParts(b, httpio.PartBytes, func(part []byte) (int, error) {
 		c.Peer.link.Begin()
-		return httpbase.WriteWithin(c.Conn, part, len(part), writeTimeout)
+		return httpio.WriteWithin(c.Conn, part, len(part), writeTimeout)
 	})
 }
 
@@ -85,15 +85,15 @@ func (c untimedConn) Write(b []byte) (int, error) { return c.Conn.Conn.Write(b) 
 // protocols to HTTP/1.1.
 func (p *Parts) Accept(ctx context.Context, l net.Listener, handle func(*Conn), protocols ...string) {
 	const preface = "PRI"
-	opener := httpbase.Opener{FirstBytes: len(preface), Timeout: firstBytesTimeout}
+	opener := httpio.Opener{FirstBytes: len(preface), Timeout: firstBytesTimeout}
 	if p.Identity != nil {
 		opener.Secure = func(raw net.Conn, first []byte) (*tlsnet.Conn, certs.Names, error) {
 			return p.handshake(raw, first, protocols)
 		}
 	}
-	limits := httpbase.ConnectionLimits{MaxOpen: p.Settings.MaxConnections, Budget: p.Store.Writes.Budget}
+	limits := httpio.ConnectionLimits{MaxOpen: p.Settings.MaxConnections, Budget: p.Store.Writes.Budget}
 	failed := func(err error) { p.Log.Printf("http: Accept error: %v", err) }
-	_ = httpbase.AcceptEach(ctx, httpbase.LimitConnections(l, limits), failed, func(raw net.Conn) {
+	_ = httpio.AcceptEach(ctx, httpio.LimitConnections(l, limits), failed, func(raw net.Conn) {
 		limitSurplusLifetime(raw)
 		c, err := opener.Open(ctx, raw)
 		if err != nil { // the handshake failed, or the peer sent nothing

@@ -15,12 +15,12 @@ import (
 	"paxos/client/api"
 	"paxos/internal/base/budget"
 	"paxos/internal/base/metrics"
-	"paxos/internal/node/httpbase"
+	"paxos/internal/node/httpio"
 	"paxos/internal/security/tlsnet"
 	"paxos/internal/store/catalog"
 	"paxos/internal/store/flat"
 	"paxos/internal/store/storeconfig"
-	"paxos/internal/store/storehttp"
+	"paxos/internal/store/storeio"
 	"paxos/paxos"
 )
 
@@ -102,7 +102,7 @@ func (p *Parts) NewHTTPServer(h http.Handler) *http.Server {
 			http.Error(w, "this port is for TLS only: use https://, and the authority of its certificate",
 				http.StatusBadRequest)
 		} else if err := p.Refuse(r); err != nil {
-			problem := storehttp.Problem(err)
+			problem := storeio.Problem(err)
 			http.Error(w, problem.Detail+"; "+problem.Hint, problem.Status)
 		} else {
 			p.serveWithTicket(h, w, r)
@@ -112,7 +112,7 @@ func (p *Parts) NewHTTPServer(h http.Handler) *http.Server {
 		Handler:           http.HandlerFunc(guarded),
 		ReadHeaderTimeout: firstBytesTimeout,
 		IdleTimeout:       idleTimeout,
-		MaxHeaderBytes:    httpbase.SmallRequestBytes,
+		MaxHeaderBytes:    httpio.SmallRequestBytes,
 		ErrorLog:          p.Log,
 		ConnContext: func(ctx context.Context, c net.Conn) context.Context {
 			return context.WithValue(ctx, peerKey{}, c.RemoteAddr())
@@ -167,7 +167,7 @@ func (w timedStream) withDeadline(write func() error) error {
 }
 
 func (w timedStream) Write(b []byte) (int, error) {
-	return httpbase.WriteInParts(b, httpbase.PartBytes, func(part []byte) (n int, err error) {
+	return httpio.WriteInParts(b, httpio.PartBytes, func(part []byte) (n int, err error) {
 		err = w.withDeadline(func() error { n, err = w.ResponseWriter.Write(part); return err })
 		return n, err
 	})

@@ -31,7 +31,7 @@ import (
 	"paxos/internal/base/sleep"
 	"paxos/internal/base/tuning"
 	"paxos/internal/frontend/edge"
-	"paxos/internal/node/httpbase"
+	"paxos/internal/node/httpio"
 	"paxos/internal/store"
 	"paxos/internal/store/flat"
 	"paxos/paxos"
@@ -89,7 +89,7 @@ type Server struct {
 	lastLeader      atomic.Pointer[mappedLeader]
 	methods         map[string]methodMeter // by path
 
-	grpcConns, httpConns *httpbase.Queue
+	grpcConns, httpConns *httpio.Queue
 	lifetime             context.Context // ends when Shutdown begins
 	stop                 context.CancelCauseFunc
 
@@ -106,8 +106,8 @@ func New(p *edge.Parts) (*Server, error) {
 		memberID:      memberID(p.Settings.ID),
 		requestLimits: newRequestLimits(p.Settings),
 		health:        health.NewServer(),
-		grpcConns:     httpbase.NewQueue(),
-		httpConns:     httpbase.NewQueue(),
+		grpcConns:     httpio.NewQueue(),
+		httpConns:     httpio.NewQueue(),
 	}
 	s.lifetime, s.stop = context.WithCancelCause(context.Background())
 	s.leaderCtx, s.meters = s.lifetime, s.newMeters()
@@ -120,7 +120,7 @@ func New(p *edge.Parts) (*Server, error) {
 	options := []grpc.ServerOption{
 		grpc.ForceServerCodecV2(s.codec),
 		grpc.MaxRecvMsgSize(int(s.requestLimits.receivedBytes)),
-		grpc.MaxHeaderListSize(httpbase.SmallRequestBytes),
+		grpc.MaxHeaderListSize(httpio.SmallRequestBytes),
 		grpc.ReadBufferSize(readBytes),
 		grpc.MaxSendMsgSize(math.MaxInt32),
 		grpc.MaxConcurrentStreams(maxStreams),

@@ -11,7 +11,6 @@ import (
 	"strings"
 	"testing"
 
-	"paxos/internal/node/httpbase"
 	"paxos/internal/node/httpio"
 	"paxos/paxos"
 	"paxos/test/support/testutil"
@@ -172,10 +171,10 @@ func TestBodiesOverTheLimitAreRefused(t *testing.T) {
 		{w.proposer, "/propose", httpio.MessageBytes + 1, "the body is larger than"},
 		{w.learner, "/learn", httpio.MessageBytes + 1, "the body is larger than"},
 		{w.client, "/notify", httpio.MessageBytes + 1, "the body is larger than"},
-		{w.client, "/send", 6<<20 + httpbase.SmallRequestBytes + 1, "the body is larger than"},
+		{w.client, "/send", 6<<20 + httpio.SmallRequestBytes + 1, "the body is larger than"},
 		{w.client, "/kv", 6<<20 + httpio.MessageBytes + 1, "the body is larger than"},
-		{w.client, "/gossip", httpbase.SmallRequestBytes + 1, "the body is larger than 65536 bytes"},
-		{w.acceptor, "/gossip", httpbase.SmallRequestBytes + 1, "the body is larger than 65536 bytes"},
+		{w.client, "/gossip", httpio.SmallRequestBytes + 1, "the body is larger than 65536 bytes"},
+		{w.acceptor, "/gossip", httpio.SmallRequestBytes + 1, "the body is larger than 65536 bytes"},
 	} {
 		r, b := c.n.call(t, http.MethodPost, c.path, bytes.Repeat([]byte(" "), c.size))
 		wantProblem(t, c.path, r, b, http.StatusRequestEntityTooLarge, c.wantText)
@@ -184,7 +183,7 @@ func TestBodiesOverTheLimitAreRefused(t *testing.T) {
 	wantProblem(t, "a value over the limit", r, b, http.StatusRequestEntityTooLarge, "1048577 bytes, at most 1048576")
 	long, err := http.NewRequest(http.MethodGet, "http://"+w.client.address+"/health", nil)
 	testutil.Must(t, err)
-	long.Header.Set("X-Long", strings.Repeat("x", 2*httpbase.SmallRequestBytes))
+	long.Header.Set("X-Long", strings.Repeat("x", 2*httpio.SmallRequestBytes))
 	// The server may close the connection before the whole header is sent.
 	if r, err := httpClient.Do(long); err == nil {
 		testutil.Must(t, r.Body.Close())

@@ -13,7 +13,6 @@ import (
 	"paxos/internal/kv"
 	"paxos/internal/node/config"
 	"paxos/internal/store"
-	"paxos/internal/store/storehttp"
 	"paxos/internal/store/storeio"
 )
 
@@ -314,7 +313,7 @@ func TestMaintenanceCommandFromUserIsRefused(t *testing.T) {
 
 func TestExcessiveRequestGetsADefiniteRefusal(t *testing.T) {
 	for code, status := range map[string]int{kv.FailKeys: http.StatusInsufficientStorage, kv.FailWork: http.StatusRequestEntityTooLarge} {
-		if p := storehttp.Problem(store.FailureError(&kv.Failure{Code: code, Detail: "so much"})); p.Status != status ||
+		if p := storeio.Problem(store.FailureError(&kv.Failure{Code: code, Detail: "so much"})); p.Status != status ||
 			p.Kind() != code || p.Hint == "" || p.Detail != "so much" {
 			t.Errorf("problem for %s = %+v, want status %d and a hint", code, p, status)
 		}

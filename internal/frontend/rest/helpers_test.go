@@ -28,7 +28,6 @@ import (
 	"paxos/internal/disk/wal/memfs"
 	"paxos/internal/kv"
 	"paxos/internal/node"
-	"paxos/internal/node/httpbase"
 	"paxos/internal/node/httpio"
 	"paxos/internal/node/routes"
 	"paxos/internal/node/serve"
@@ -232,8 +231,8 @@ func startNode(t testing.TB, book *addressBook, id paxos.NodeID, flags ...string
 	}
 	n.server = New(endpoint, role, links, p)
 	n.routeServer = routes.New(endpoint, role, links, routes.Port{Frontend: n.server, EndLife: end, Version: "test",
-		Metrics: metricSet.Handler(), Guard: httpbase.NewGuard(s.Settings),
-		Faults: &httpbase.Faults{Log: discardLogger()}})
+		Metrics: metricSet.Handler(), Guard: httpio.NewGuard(s.Settings),
+		Faults: &httpio.Faults{Log: discardLogger()}})
 	n.routes = n.routeServer.Router.Routes
 	n.hub.Handle(n.routeServer.Take)
 	n.serve(t, l, p)

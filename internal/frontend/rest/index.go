@@ -9,7 +9,6 @@ import (
 
 	"github.com/gin-gonic/gin"
 
-	"paxos/internal/node/httpbase"
 	"paxos/internal/node/httpio"
 	"paxos/internal/page"
 	"paxos/paxos"
@@ -50,7 +49,7 @@ func (s *Server) index(c *gin.Context) error {
 	}
 	for _, address := range s.clientServices() {
 		host, _, _ := net.SplitHostPort(address)
-		if httpbase.OverLoopback(c.Request) && net.ParseIP(host).IsLoopback() {
+		if httpio.OverLoopback(c.Request) && net.ParseIP(host).IsLoopback() {
 			data.Pages = append(data.Pages, scheme+address+"/ui/")
 		}
 	}

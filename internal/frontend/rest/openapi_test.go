@@ -15,7 +15,6 @@ import (
 	"paxos/client"
 	"paxos/internal/base/metrics"
 	"paxos/internal/kv"
-	"paxos/internal/node/httpbase"
 	"paxos/internal/node/httpio"
 	"paxos/internal/node/routes"
 	"paxos/internal/node/serve"
@@ -121,7 +120,7 @@ func (emptyHost) Metrics() *metrics.Page { return metrics.NewUnlabelled().Handle
 // routesOfMachines returns the routes that only machines have, and checks that they are described.
 func routesOfMachines(t *testing.T, operations map[string]operation) map[string][]string {
 	s := startNode(t, newAddressBook(), "proposer1").server
-	port := routes.Port{Host: emptyHost{}, Guard: &httpbase.Guard{}, Faults: &httpbase.Faults{Log: discardLogger()}}
+	port := routes.Port{Host: emptyHost{}, Guard: &httpio.Guard{}, Faults: &httpio.Faults{Log: discardLogger()}}
 	served := map[string][]string{}
 	for _, route := range routes.New(&httpio.Endpoint{Node: s.Node.Node}, s.role, s.links, port).Router.Routes {
 		if !strings.HasPrefix(route.Path, "/machine/") {

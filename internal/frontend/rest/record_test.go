@@ -11,7 +11,7 @@ import (
 	"testing"
 
 	"paxos/client"
-	"paxos/internal/store/storehttp"
+	"paxos/internal/store/storeio"
 	"paxos/paxos"
 	"paxos/test/support/testutil"
 )
@@ -24,7 +24,7 @@ func (w *testCluster) export(t *testing.T, path string) (lines []string) {
 	t.Helper()
 	status, b := w.client.get(t, path)
 	for _, k := range decode[client.Keys](t, status, b, http.StatusOK).Keys {
-		line, err := storehttp.CompactJSON(k)
+		line, err := storeio.CompactJSON(k)
 		testutil.Must(t, err)
 		lines = append(lines, strings.TrimSuffix(string(line), "\n"))
 	}
@@ -167,7 +167,7 @@ func TestImportNamesTheRefusedLines(t *testing.T) {
 			if !strings.HasSuffix(kinds, " written ") || list[0].Problem == nil {
 				t.Fatalf("%s %s: %s", path, line, kinds)
 			}
-			if detail, _ := storehttp.CompactJSON(list[0].Problem); !strings.Contains(string(detail), want) {
+			if detail, _ := storeio.CompactJSON(list[0].Problem); !strings.Contains(string(detail), want) {
 				t.Errorf("%s %s: %s does not say %s", path, line, detail, want)
 			}
 		}
@@ -175,7 +175,7 @@ func TestImportNamesTheRefusedLines(t *testing.T) {
 	for body, want := range map[string]string{`{"value":"1"}`: "a key is needed",
 		`{"put":{"key":"a","value":"1"}}`: "put", `{"keys":[]}`: "jq -c '.keys[]'"} {
 		list, _ := w.postLines(t, "/kv?import", body)
-		if detail, _ := storehttp.CompactJSON(list[0].Problem); !strings.Contains(string(detail), want) {
+		if detail, _ := storeio.CompactJSON(list[0].Problem); !strings.Contains(string(detail), want) {
 			t.Errorf("%s: %s does not say %s", body, detail, want)
 		}
 	}
@@ -207,7 +207,7 @@ func TestMalformedBodyEndsAtItsFirstError(t *testing.T) {
 		detail := ""
 		for _, a := range list {
 			if a.Problem != nil {
-				b, err := storehttp.CompactJSON(a.Problem)
+				b, err := storeio.CompactJSON(a.Problem)
 				testutil.Must(t, err)
 				detail += string(b)
 			}

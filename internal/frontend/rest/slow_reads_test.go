@@ -10,7 +10,7 @@ import (
 
 	"paxos/client"
 	"paxos/internal/frontend/rest/reads"
-	"paxos/internal/store/storehttp"
+	"paxos/internal/store/storeio"
 	"paxos/test/support/testutil"
 )
 
@@ -35,7 +35,7 @@ func TestReadReportsItsTrueFreshness(t *testing.T) {
 			}
 		}
 		r, b := n.getInTime(t, "/kv/k?consistency=session&timeout=100ms", client.HeaderToken,
-			storehttp.SessionToken(1000))
+			storeio.SessionToken(1000))
 		wantProblem(t, "a token from the future", r, b, http.StatusGatewayTimeout, "urn:paxos:not-applied-yet",
 			"slot 1000")
 	}

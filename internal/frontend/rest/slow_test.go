@@ -14,7 +14,6 @@ import (
 
 	"github.com/gin-gonic/gin"
 
-	"paxos/internal/node/httpbase"
 	"paxos/internal/node/httpio"
 	"paxos/paxos"
 	"paxos/test/support/testutil"
@@ -85,7 +84,7 @@ func TestSlowReaderGetsTheWholeAnswer(t *testing.T) {
 		t.Errorf("got status %d with %d write deadlines, want 200 and at least 2", rec.Code, len(rec.deadlines))
 	}
 	rec.deadlines = nil
-	large := make([]byte, 10*httpbase.PartBytes+1)
+	large := make([]byte, 10*httpio.PartBytes+1)
 	var written int
 	var err error
 	m := httpio.NewEngine()

@@ -10,7 +10,7 @@ import (
 
 	"paxos/client"
 	"paxos/internal/kv"
-	"paxos/internal/store/storehttp"
+	"paxos/internal/store/storeio"
 	"paxos/paxos"
 	"paxos/test/support/testutil"
 )
@@ -35,7 +35,7 @@ func TestAKeyIsWrittenReadAndDeleted(t *testing.T) {
 	first := w.put(t, "config/color", "red")
 	if first.Revision != 2 || !first.Succeeded || first.Key == nil || first.Key.Create != 2 || first.Key.Version != 1 ||
 		first.Key.Value != nil ||
-		first.Slot == 0 || first.SessionToken != storehttp.SessionToken(first.Slot) || first.Client != "client1" ||
+		first.Slot == 0 || first.SessionToken != storeio.SessionToken(first.Slot) || first.Client != "client1" ||
 		first.Outcome == "" {
 		t.Fatalf("a first put: %+v", first)
 	}

@@ -10,7 +10,7 @@ import (
 
 	"paxos/internal/node"
 	"paxos/internal/node/serve"
-	"paxos/internal/store/storehttp"
+	"paxos/internal/store/storeio"
 	"paxos/paxos"
 	"paxos/test/support/testutil"
 )
@@ -43,16 +43,16 @@ func TestStoppingNodeDoesNotReportNotApplied(t *testing.T) {
 	t.Parallel()
 	n := startNode(t, newAddressBook(), "client1")
 	for _, err := range []error{node.ErrStopped, context.DeadlineExceeded, context.Canceled} {
-		if p := storehttp.Problem(n.server.LoopError(err, paxos.KindPropose)); p.Status != http.StatusGatewayTimeout ||
+		if p := storeio.Problem(n.server.LoopError(err, paxos.KindPropose)); p.Status != http.StatusGatewayTimeout ||
 			p.Type != "urn:paxos:unknown" {
 			t.Errorf("%v: a command that the loop received is reported as %+v", err, p)
 		}
 	}
-	if p := storehttp.Problem(n.server.LoopError(node.ErrStopped,
+	if p := storeio.Problem(n.server.LoopError(node.ErrStopped,
 		paxos.KindPrepare)); p.Status != http.StatusServiceUnavailable {
 		t.Errorf("a Prepare to a stopping node got: %+v", p)
 	}
-	if p := storehttp.Problem(n.server.LoopError(fmt.Errorf("%w: %w", serve.ErrIdle, context.DeadlineExceeded),
+	if p := storeio.Problem(n.server.LoopError(fmt.Errorf("%w: %w", serve.ErrIdle, context.DeadlineExceeded),
 		paxos.KindPropose)); p.Status != http.StatusServiceUnavailable {
 		t.Errorf("a command that the loop never received got %+v, want 503", p)
 	}

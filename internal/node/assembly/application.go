@@ -18,7 +18,6 @@ import (
 	"paxos/internal/base/network"
 	"paxos/internal/disk/snapshot"
 	"paxos/internal/node"
-	"paxos/internal/node/httpbase"
 	"paxos/internal/node/httpio"
 	"paxos/internal/node/routes"
 	"paxos/internal/rsm"
@@ -69,8 +68,8 @@ type Node struct {
 	routes.Links
 	Host    routes.Host // nil if the process has one node
 	Network *network.Network
-	Guard   *httpbase.Guard
-	Faults  *httpbase.Faults
+	Guard   *httpio.Guard
+	Faults  *httpio.Faults
 	// Start may add metrics to both sets. LoopMetrics are read in the loop's goroutine.
 	Metrics     *metrics.Set
 	LoopMetrics *metrics.Group

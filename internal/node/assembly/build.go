@@ -9,7 +9,6 @@ import (
 	"paxos/internal/base/metrics"
 	"paxos/internal/base/random"
 	"paxos/internal/node"
-	"paxos/internal/node/httpbase"
 	"paxos/internal/node/httpio"
 	"paxos/internal/node/routes"
 	"paxos/internal/node/serve"
@@ -151,7 +150,7 @@ func (r *instance) newServer(lifetime context.Context, endLifetime func()) (_ *r
 		Links:       routes.Links{Hub: r.hub, Gossip: r.gossip},
 		Host:        host,
 		Network:     r.Network,
-		Guard:       httpbase.NewGuard(r.settings),
+		Guard:       httpio.NewGuard(r.settings),
 		Faults:      &r.meter.faults,
 		Metrics:     r.meter.set,
 		LoopMetrics: r.registerMetrics(),

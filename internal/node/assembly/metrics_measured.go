@@ -6,7 +6,6 @@ import (
 	"paxos/internal/base/metrics"
 	"paxos/internal/base/tuning"
 	"paxos/internal/node/config"
-	"paxos/internal/node/httpbase"
 	"paxos/internal/node/httpio"
 	"paxos/internal/security/tlsnet"
 	"paxos/paxos"
@@ -21,7 +20,7 @@ type nodeMeter struct {
 	syncTook *metrics.Histogram
 	syncSize *metrics.Histogram
 	server   httpio.Measures
-	faults   httpbase.Faults
+	faults   httpio.Faults
 	shared   bool // the process has other nodes, which need another processor while this one waits for a sync
 }
 

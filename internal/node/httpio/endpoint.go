@@ -17,7 +17,7 @@ type Endpoint struct {
 	PartTimeout time.Duration // limits the write of each part of an answer; see InParts
 }
 
-// Handler answers a request, or returns a serve.Error or httpbase.ProblemDetails to be sent as the answer.
+// Handler answers a request, or returns a serve.Error or ProblemDetails to be sent as the answer.
 type Handler func(*gin.Context) error
 
 // Handle adapts h to gin. If h returns an error, the error is the answer, and no further handler runs.

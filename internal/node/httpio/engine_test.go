@@ -11,7 +11,6 @@ import (
 	"github.com/gin-gonic/gin"
 
 	"paxos/internal/node/config"
-	"paxos/internal/node/httpbase"
 	"paxos/internal/node/serve"
 )
 
@@ -71,7 +70,7 @@ func TestStringsAreWrittenInParts(t *testing.T) {
 	e := &Endpoint{Node: &serve.Node{Settings: &config.Settings{}, Life: t.Context()}}
 	engine := NewEngine()
 	engine.GET("/", e.InParts, func(c *gin.Context) {
-		_, _ = c.Writer.WriteString(strings.Repeat("x", 4*httpbase.PartBytes))
+		_, _ = c.Writer.WriteString(strings.Repeat("x", 4*PartBytes))
 	})
 	var w deadlineRecorder
 	if engine.ServeHTTP(&w, httptest.NewRequest(http.MethodGet, "/", nil)); w.deadlines < 4 {

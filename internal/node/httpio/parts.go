@@ -14,7 +14,6 @@ import (
 
 	"paxos/internal/base/budget"
 	"paxos/internal/base/timing"
-	"paxos/internal/node/httpbase"
 )
 
 // PartTimeout limits the write of each part of an answer. A reader may be slow, and may follow a stream for days,
@@ -120,12 +119,12 @@ func (w *partWriter) Write(b []byte) (int, error) {
 	w.setConnectionHeader()
 	// Drain the body of a GET before writing a large answer. While the client is still sending, the kernel takes only
 	// one part, and each side would then wait for the other. Handlers of other methods may still need their bodies.
-	if w.Size()+len(b) > httpbase.PartBytes && w.request.Method == http.MethodGet && w.body.endsConnection(&w.request) {
+	if w.Size()+len(b) > PartBytes && w.request.Method == http.MethodGet && w.body.endsConnection(&w.request) {
 		w.drain()
 	}
 	w.timing.AddBytes(0, len(b))
 	defer w.timing.Begin().End(timing.Sending)
-	return httpbase.WriteInParts(b, httpbase.PartBytes, func(part []byte) (int, error) {
+	return WriteInParts(b, PartBytes, func(part []byte) (int, error) {
 		w.beginPart()
 		w.ticket.Hold.Link.Begin() // lets the budget abort the answer if this write stalls
 		defer w.ticket.Hold.Link.End()

@@ -4,20 +4,19 @@ import (
 	"context"
 	"net"
 
-	"paxos/internal/node/httpbase"
 	"paxos/internal/security/certs"
 )
 
 type connKey struct{}
 
-// WithConn is the ConnContext of an http.Server whose connections come from an httpbase.Opener.
+// WithConn is the ConnContext of an http.Server whose connections come from an Opener.
 func WithConn(ctx context.Context, c net.Conn) context.Context {
 	return context.WithValue(ctx, connKey{}, c)
 }
 
 // connOf returns the connection of a request, or nil if the server has no Opener.
-func connOf(ctx context.Context) *httpbase.Conn {
-	c, _ := ctx.Value(connKey{}).(*httpbase.Conn)
+func connOf(ctx context.Context) *Conn {
+	c, _ := ctx.Value(connKey{}).(*Conn)
 	return c
 }
 

@@ -10,7 +10,6 @@ import (
 
 	"paxos/internal/base/budget"
 	"paxos/internal/base/codec"
-	"paxos/internal/node/httpbase"
 	"paxos/internal/node/serve"
 	"paxos/paxos"
 )
@@ -25,7 +24,7 @@ func Fail(c *gin.Context, err error) {
 	if w, ok := partWriterOf(c); ok && w.refine != nil {
 		err = w.refine(c, err)
 	}
-	Send(c, ProblemResponse(c.Writer.Header(), httpbase.Problem(err)))
+	Send(c, ProblemResponse(c.Writer.Header(), Problem(err)))
 }
 
 // ReadBody reads the whole body, up to limit bytes. The memory is charged to the process's budget until the request

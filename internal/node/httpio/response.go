@@ -7,7 +7,6 @@ import (
 	"github.com/gin-gonic/gin"
 
 	"paxos/internal/base/plaintext"
-	"paxos/internal/node/httpbase"
 )
 
 // Response is the status and the encoded body of an answer.
@@ -45,7 +44,7 @@ func Reply(c *gin.Context, status int, v any) error {
 }
 
 // ProblemResponse encodes the body of an error response, and adds the headers that its status requires.
-func ProblemResponse(header http.Header, p *httpbase.ProblemDetails) Response {
+func ProblemResponse(header http.Header, p *ProblemDetails) Response {
 	switch p.Status {
 	case http.StatusServiceUnavailable, http.StatusTooManyRequests:
 		header.Set("Retry-After", "1")
@@ -58,7 +57,7 @@ func ProblemResponse(header http.Header, p *httpbase.ProblemDetails) Response {
 }
 
 func jsonResponse(status int, contentType string, v any) Response {
-	b, err := httpbase.EncodeJSON(v)
+	b, err := EncodeJSON(v)
 	if err != nil {
 		return Response{http.StatusInternalServerError, "text/plain", []byte(err.Error())}
 	}

@@ -11,7 +11,6 @@ import (
 
 	"github.com/gin-gonic/gin"
 
-	"paxos/internal/node/httpbase"
 	"paxos/internal/node/httpio"
 	"paxos/internal/node/transport"
 	"paxos/internal/security/certs"
@@ -36,7 +35,7 @@ const (
 // certifiedOnly is middleware that refuses callers without a certificate, if the settings say so.
 func (s *Server) certifiedOnly(c *gin.Context) {
 	if s.Settings.TLS.NeedsCertificate() && httpio.Peer(c.Request.Context()).IsZero() {
-		httpio.Fail(c, httpbase.NewProblem("needs-certificate", http.StatusForbidden,
+		httpio.Fail(c, httpio.NewProblem("needs-certificate", http.StatusForbidden,
 			"this cluster serves only callers with a certificate",
 			"use an operator's certificate, or one from paxosctl certs user"))
 	}
@@ -60,7 +59,7 @@ func (s *Server) operatorsOnly(c *gin.Context) {
 }
 
 func needsCertificate(detail string) error {
-	return httpbase.NewProblem("needs-certificate", http.StatusForbidden, detail,
+	return httpio.NewProblem("needs-certificate", http.StatusForbidden, detail,
 		"use an operator's certificate of this cluster, with the URI paxos:CLUSTER/operator/NAME")
 }
 
@@ -111,7 +110,7 @@ func (s *Server) guard(refused *metrics.Route) gin.HandlerFunc {
 		if err == nil {
 			return
 		}
-		if httpbase.Problem(err).Status == http.StatusUnsupportedMediaType {
+		if httpio.Problem(err).Status == http.StatusUnsupportedMediaType {
 			c.Header("Accept-Encoding", "identity")
 		}
 		httpio.Fail(c, err)
@@ -119,7 +118,7 @@ func (s *Server) guard(refused *metrics.Route) gin.HandlerFunc {
 	}
 }
 
-// checkCaller refuses a request that lacks the required TLS, or that httpbase.Guard refuses.
+// checkCaller refuses a request that lacks the required TLS, or that httpio.Guard refuses.
 func (s *Server) checkCaller(r *http.Request) error {
 	if err := s.checkTLS(r); err != nil {
 		return err
@@ -145,7 +144,7 @@ func (s *Server) checkTLS(r *http.Request) error {
 		return nil
 	}
 	s.port.Faults.HandshakeFailed(fmt.Errorf("%s at %s: %w", r.RemoteAddr, s.Settings.Listen, tlsnet.ErrPlain))
-	return httpbase.NewProblem("needs-tls", http.StatusBadRequest, "this port is for TLS only",
+	return httpio.NewProblem("needs-tls", http.StatusBadRequest, "this port is for TLS only",
 		"use https:// and the cluster's authority; this request was sent unencrypted")
 }
 
@@ -161,7 +160,7 @@ func checkSendersRule(header http.Header, required tlsnet.Requirement) error {
 	if rule, err := tlsnet.ParseRule(text); err == nil && !required.Exceeds(rule.Require) {
 		return nil
 	}
-	return httpbase.NewProblem("starting", http.StatusServiceUnavailable,
+	return httpio.NewProblem("starting", http.StatusServiceUnavailable,
 		fmt.Sprintf("the cluster requires --tls-require %s, and the asking node has not heard so yet", required),
 		"nothing was changed; try again")
 }

@@ -16,7 +16,6 @@ import (
 
 	"paxos/client/api"
 	"paxos/internal/node"
-	"paxos/internal/node/httpbase"
 	"paxos/internal/node/httpio"
 	"paxos/internal/node/serve"
 	"paxos/paxos"
@@ -73,7 +72,7 @@ func (s *Server) getChosen(c *gin.Context) error {
 		return err
 	}
 	if paxos.Slot(from) < floor && from != 0 {
-		return httpbase.NewProblem("truncated", http.StatusGone,
+		return httpio.NewProblem("truncated", http.StatusGone,
 			fmt.Sprintf("%s keeps the log from slot %d on", s.Settings.ID, floor),
 			"/snapshot has the effects of earlier slots")
 	}
@@ -126,7 +125,7 @@ func (s *Server) getLeftState(c *gin.Context) error {
 			if status.Left || !status.CaughtUp && status.Configuration.BeginsRecoveredAt(status.Applied) {
 				return nil
 			}
-			return httpbase.NewProblem("not-left", http.StatusConflict, "this learner has not left its cluster",
+			return httpio.NewProblem("not-left", http.StatusConflict, "this learner has not left its cluster",
 				"paxosctl recover shows what a recovery would do; paxosctl backup saves the state")
 		}
 	})
@@ -170,11 +169,11 @@ func (s *Server) writeState(c *gin.Context, write func(paxos.State, io.Writer) (
 	c.Header(api.HeaderCluster, cluster.String())
 	c.Status(http.StatusOK)
 	digest := sha256.New()
-	out := bufio.NewWriterSize(c.Writer, httpbase.PartBytes)
+	out := bufio.NewWriterSize(c.Writer, httpio.PartBytes)
 	_, err := write(view, io.MultiWriter(out, digest))
 	if err != nil && s.replica != nil && !c.Writer.Written() {
 		c.Header("Trailer", "")
-		return httpbase.NewProblem("unavailable", http.StatusServiceUnavailable,
+		return httpio.NewProblem("unavailable", http.StatusServiceUnavailable,
 			fmt.Sprintf("%s cannot write its state: %v", s.Settings.ID, err), "try again, or ask another replica")
 	}
 	if errors.Is(err, paxos.ErrMissingValue) && out.Flush() == nil {
@@ -195,7 +194,7 @@ func (s *Server) writeState(c *gin.Context, write func(paxos.State, io.Writer) (
 func (s *Server) putArchive(c *gin.Context) error {
 	const hint = "paxosctl backup --follow sends this request"
 	var report api.Archive
-	if err := httpio.ReadJSON(c, httpbase.SmallRequestBytes, &report, hint); err != nil {
+	if err := httpio.ReadJSON(c, httpio.SmallRequestBytes, &report, hint); err != nil {
 		return err
 	}
 	if report.Place == "" || report.Age < 0 {
@@ -212,7 +211,7 @@ func (s *Server) putArchive(c *gin.Context) error {
 	if err := s.inspectWhileBusy(c.Request.Context(), record); err != nil {
 		return err
 	} else if !recorded {
-		return httpbase.NewProblem("too-many-archives", http.StatusConflict,
+		return httpio.NewProblem("too-many-archives", http.StatusConflict,
 			fmt.Sprintf("%s knows of %d other archives", s.Settings.ID, node.MaxArchives),
 			"stop the follower of one of them")
 	}

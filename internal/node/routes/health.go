@@ -12,7 +12,6 @@ import (
 
 	"paxos/client/api"
 	"paxos/internal/base/codec"
-	"paxos/internal/node/httpbase"
 	"paxos/internal/node/httpio"
 	"paxos/internal/node/serve"
 	"paxos/paxos"
@@ -130,7 +129,7 @@ func (s *Server) postVersion(c *gin.Context) error {
 				"but the raise may still take effect", v.Next),
 			Hint: "do not downgrade to an older release before GET /health says which version the cluster has"}
 	case len(v.Missing) > 0:
-		return httpbase.NewProblem("wrong-release", http.StatusConflict,
+		return httpio.NewProblem("wrong-release", http.StatusConflict,
 			fmt.Sprintf("version %d needs all nodes, but %v do not support it or have not reported yet",
 				v.Next, v.Missing),
 			"upgrade them first, or wait a few seconds")
@@ -190,7 +189,7 @@ func (s *Server) checkCertificate() error {
 	if identity == nil || time.Now().Before(identity.Expiry()) {
 		return nil
 	}
-	return httpbase.NewProblem("unavailable", http.StatusServiceUnavailable,
+	return httpio.NewProblem("unavailable", http.StatusServiceUnavailable,
 		fmt.Sprintf("the certificate of %s expired at %s", s.Settings.ID, identity.Expiry().UTC().Format(time.RFC3339)),
 		"renew it (paxosctl certs renew); the node reads the new file without a restart")
 }
@@ -213,7 +212,7 @@ func (s *Server) CheckRoom(context.Context) error {
 		return nil
 	}
 	if d := s.role.Disk(); d != nil && d.Full {
-		return httpbase.NewProblem("unavailable", http.StatusServiceUnavailable,
+		return httpio.NewProblem("unavailable", http.StatusServiceUnavailable,
 			fmt.Sprintf("the disk of %s is full: %s", s.Settings.ID, d.Why),
 			"it counts as failed, and returns by itself when there is room")
 	}
@@ -247,12 +246,12 @@ func (s *Server) CheckReady(ctx context.Context) error {
 		e.Hint = "if no learner has a snapshot, restore the directory of a learner that had one"
 		return e
 	case mute != "":
-		return httpbase.NewProblem("mute", http.StatusServiceUnavailable, mute,
+		return httpio.NewProblem("mute", http.StatusServiceUnavailable, mute,
 			"this acceptor does not vote; the cluster works while a quorum of the others is left")
 	case s.IsIsolated():
 		return WriteStatus{Obstacle: fmt.Sprintf("%s %s", s.Settings.ID, paxos.IsIsolated)}.Err()
 	case starting != "":
-		return httpbase.NewProblem("starting", http.StatusServiceUnavailable, starting,
+		return httpio.NewProblem("starting", http.StatusServiceUnavailable, starting,
 			"it already answers some requests; see /health")
 	}
 	return frontendErr
@@ -322,7 +321,7 @@ func (s *Server) postGossip(c *gin.Context) error {
 	var request struct {
 		Join []string `json:"join"`
 	}
-	if err := httpio.ReadJSON(c, httpbase.SmallRequestBytes, &request, hint); err != nil {
+	if err := httpio.ReadJSON(c, httpio.SmallRequestBytes, &request, hint); err != nil {
 		return err
 	}
 	switch n := len(request.Join); {
@@ -334,7 +333,7 @@ func (s *Server) postGossip(c *gin.Context) error {
 	}
 	n, err := s.links.Gossip.Join(request.Join)
 	if err != nil {
-		return httpbase.NewProblem(string(serve.NoAnswer), http.StatusBadGateway, err.Error(),
+		return httpio.NewProblem(string(serve.NoAnswer), http.StatusBadGateway, err.Error(),
 			"an address is the host:port of gossip; a local node gossips on its REST port + 10000")
 	}
 	return httpio.Reply(c, http.StatusOK, map[string]any{"joined": n})

@@ -16,7 +16,6 @@ import (
 	"paxos/client/api"
 	"paxos/internal/base/sleep"
 	"paxos/internal/node"
-	"paxos/internal/node/httpbase"
 	"paxos/internal/node/httpio"
 	"paxos/internal/node/serve"
 	"paxos/internal/security/access"
@@ -87,7 +86,7 @@ func (s *Server) checkAccess(ctx context.Context) error {
 		}
 	}
 	if _, err := access.CheckNewCluster(nodes); err != nil && s.isBlank(ctx) {
-		return httpbase.NewProblem("open-cluster", http.StatusBadRequest, err.Error(),
+		return httpio.NewProblem("open-cluster", http.StatusBadRequest, err.Error(),
 			unchangedHint+access.Advice(false))
 	}
 	return nil
@@ -107,7 +106,7 @@ func (s *Server) Init(ctx context.Context) error {
 func (s *Server) AwaitBlank(ctx context.Context) error {
 	return s.repeatInit(ctx, func() (bool, error) {
 		err := s.checkInit(ctx, s.Settings.RequestTimeout, false)
-		return err == nil || errors.As(err, new(*httpbase.ProblemDetails)), err
+		return err == nil || errors.As(err, new(*httpio.ProblemDetails)), err
 	})
 }
 
@@ -162,7 +161,7 @@ func (s *Server) checkLearnersBlank(ctx context.Context, timeout time.Duration, 
 		case h == nil:
 			silent = append(silent, string(ids[i]))
 		case h.Disk != nil && h.Disk.Cluster != nil && s.isBlank(ctx):
-			return httpbase.NewProblem(string(serve.WrongCluster), http.StatusConflict,
+			return httpio.NewProblem(string(serve.WrongCluster), http.StatusConflict,
 				fmt.Sprintf("%s has the state of cluster %s, perhaps its only copy", ids[i], h.Disk.Cluster),
 				unchangedHint+"paxosctl recover builds a cluster from that state")
 		}

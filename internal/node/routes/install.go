@@ -15,7 +15,6 @@ import (
 	"paxos/internal/base/random"
 	"paxos/internal/disk/snapshot"
 	"paxos/internal/disk/wal"
-	"paxos/internal/node/httpbase"
 	"paxos/internal/node/httpio"
 	"paxos/paxos"
 )
@@ -88,7 +87,7 @@ func (s *Server) putRecovered(c *gin.Context) error {
 func importError(err error) error {
 	switch {
 	case wal.NoSpace(err):
-		return httpbase.NewProblem("not-blank", http.StatusConflict, "this learner's disk has no room for the state",
+		return httpio.NewProblem("not-blank", http.StatusConflict, "this learner's disk has no room for the state",
 			"nothing was changed; enlarge the disk, and repeat the command")
 	case errors.As(err, new(*fs.PathError)):
 		return err
@@ -143,5 +142,5 @@ func (s *Server) install(ctx context.Context, own paxos.Header, in snapshot.Impo
 
 // notBlank returns the error for a learner that cannot take the state.
 func notBlank(why string) error {
-	return httpbase.NewProblem("not-blank", http.StatusConflict, why, installHint)
+	return httpio.NewProblem("not-blank", http.StatusConflict, why, installHint)
 }

@@ -9,7 +9,6 @@ import (
 	"github.com/gin-gonic/gin"
 
 	"paxos/internal/base/metrics"
-	"paxos/internal/node/httpbase"
 	"paxos/internal/node/httpio"
 	"paxos/paxos"
 )
@@ -87,7 +86,7 @@ func (h HostHealth) checkReadyz(r *http.Request) error {
 			return err
 		}
 		if !n.Server.isMember() {
-			return httpbase.NewProblem("unavailable", http.StatusServiceUnavailable,
+			return httpio.NewProblem("unavailable", http.StatusServiceUnavailable,
 				fmt.Sprintf("%s is not a member, so this machine cannot stand in for another", n.ID),
 				"paxosctl member list shows the members, and paxosctl member add adds this machine")
 		}
@@ -124,11 +123,11 @@ func (h HostHealth) CheckReady(ctx context.Context) error {
 	for _, n := range h.Nodes() {
 		switch {
 		case n.Stopped != "":
-			return httpbase.NewProblem("stopped", http.StatusServiceUnavailable,
+			return httpio.NewProblem("stopped", http.StatusServiceUnavailable,
 				fmt.Sprintf("%s has stopped: %s", n.ID, n.Stopped),
 				"the machine's other nodes continue; remove the cause, and restart the machine")
 		case n.Server == nil:
-			return httpbase.NewProblem("starting", http.StatusServiceUnavailable,
+			return httpio.NewProblem("starting", http.StatusServiceUnavailable,
 				fmt.Sprintf("%s is reading its data directory, or waits for room in it", n.ID),
 				"the machine's other nodes may already answer")
 		}
@@ -183,7 +182,7 @@ func (p Probes) NewServer() *http.Server {
 	probe := func(path string, check func(*http.Request) error) {
 		mux.HandleFunc("GET "+path, func(w http.ResponseWriter, r *http.Request) {
 			if err := check(r); err != nil {
-				http.Error(w, httpbase.Problem(err).Detail, http.StatusServiceUnavailable)
+				http.Error(w, httpio.Problem(err).Detail, http.StatusServiceUnavailable)
 			} else {
 				_, _ = fmt.Fprintln(w, "ok")
 			}
@@ -201,10 +200,10 @@ func (p Probes) NewServer() *http.Server {
 		}
 	})
 	return &http.Server{Handler: mux, ReadTimeout: probeTimeout, WriteTimeout: probeTimeout,
-		MaxHeaderBytes: httpbase.SmallRequestBytes}
+		MaxHeaderBytes: httpio.SmallRequestBytes}
 }
 
-var errStarting = httpbase.NewProblem("starting", http.StatusServiceUnavailable,
+var errStarting = httpio.NewProblem("starting", http.StatusServiceUnavailable,
 	"the node is reading its data directory, or waits for room in it", "")
 
 func (p Probes) checkLive(*http.Request) error {

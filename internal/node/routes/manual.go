@@ -12,7 +12,6 @@ import (
 
 	"paxos/acceptor"
 	"paxos/internal/base/jsonlines"
-	"paxos/internal/node/httpbase"
 	"paxos/internal/node/httpio"
 	"paxos/internal/security/certs"
 	"paxos/paxos"
@@ -227,7 +226,7 @@ func (s *Server) testify(ctx context.Context, q witnessQuestion) (acceptor.Testi
 // nil, unchanged.
 func explainViolation(err error) error {
 	if v, ok := errors.AsType[*acceptor.Violation](err); ok {
-		return httpbase.NewProblem("broken-rule", http.StatusConflict, v.Rule+": "+v.Detail, unchangedHint+v.Lesson)
+		return httpio.NewProblem("broken-rule", http.StatusConflict, v.Rule+": "+v.Detail, unchangedHint+v.Lesson)
 	}
 	return err
 }

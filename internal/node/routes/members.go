@@ -13,7 +13,6 @@ import (
 
 	"paxos/client/api"
 	"paxos/internal/node/config"
-	"paxos/internal/node/httpbase"
 	"paxos/internal/node/httpio"
 	"paxos/internal/node/serve"
 	"paxos/learner"
@@ -98,7 +97,7 @@ func sizesWarning(set *paxos.Set) string {
 // postMembers proposes a change of members, and answers when the change is in the log.
 func (s *Server) postMembers(c *gin.Context) error {
 	var request api.MemberChange
-	if err := httpio.ReadJSON(c, httpbase.SmallRequestBytes, &request, membersHint); err != nil {
+	if err := httpio.ReadJSON(c, httpio.SmallRequestBytes, &request, membersHint); err != nil {
 		return err
 	}
 	timeout, err := s.ParseTimeout(c)
@@ -184,7 +183,7 @@ func (s *Server) checkMachines(request *api.MemberChange) error {
 	isOther := func(id paxos.NodeID) bool { return id.Machine() != own }
 	grows := slices.ContainsFunc(slices.Concat(request.Acceptors, request.Learners), isOther)
 	if grows && s.port.Host != nil && s.port.Host.IsAlone() {
-		return httpbase.NewProblem("machine-alone", http.StatusConflict,
+		return httpio.NewProblem("machine-alone", http.StatusConflict,
 			own+" initialises itself on an empty directory, so after a lost disk it would begin a second cluster",
 			unchangedHint+"from now on start "+own+" with "+config.JoinAdvice(s.replica != nil))
 	}
@@ -224,20 +223,20 @@ func membersProblem(err error) error {
 	case errors.Is(err, learner.ErrUnsound):
 		return httpio.BadRequest(err, membersHint)
 	case errors.Is(err, learner.ErrNotInLog):
-		return httpbase.NewProblem("not-in-log", status, err.Error(),
+		return httpio.NewProblem("not-in-log", status, err.Error(),
 			unchangedHint+"the members are written to the log as soon as a quorum runs: try again")
 	case errors.Is(err, learner.ErrNoAnswer):
-		return httpbase.NewProblem("too-few-answer", status, err.Error(),
+		return httpio.NewProblem("too-few-answer", status, err.Error(),
 			unchangedHint+"paxosctl member list shows the members")
 	case errors.Is(err, learner.ErrTooSudden):
-		return httpbase.NewProblem("too-sudden", status, err.Error(),
+		return httpio.NewProblem("too-sudden", status, err.Error(),
 			unchangedHint+`take smaller steps, as paxosctl member does, or accept the risk with "at_once"`)
 	case errors.Is(err, paxos.ErrIncomplete):
-		return httpbase.NewProblem("change-under-way", status, err.Error(),
+		return httpio.NewProblem("change-under-way", status, err.Error(),
 			unchangedHint+"wait until the current change is complete; "+
 				"a permanently dead learner can be replaced meanwhile")
 	case errors.Is(err, paxos.ErrOtherBase):
-		return httpbase.NewProblem("other-base", status, err.Error(), unchangedHint+"check GET /members, and try again")
+		return httpio.NewProblem("other-base", status, err.Error(), unchangedHint+"check GET /members, and try again")
 	}
 	return err
 }
@@ -251,7 +250,7 @@ func (s *Server) postRetire(c *gin.Context) error {
 		}
 	}
 	if successor == "" {
-		return httpbase.NewProblem("last-proposer", http.StatusConflict, "no other proposer is running",
+		return httpio.NewProblem("last-proposer", http.StatusConflict, "no other proposer is running",
 			unchangedHint+"start one first")
 	}
 	p := s.role.Proposer
@@ -268,7 +267,7 @@ func (s *Server) postRetire(c *gin.Context) error {
 // it sets its files aside and joins the new cluster.
 func (s *Server) postRecover(c *gin.Context) error {
 	var request api.RecoveryStep
-	if err := httpio.ReadJSON(c, httpbase.SmallRequestBytes, &request, recoverHint); err != nil {
+	if err := httpio.ReadJSON(c, httpio.SmallRequestBytes, &request, recoverHint); err != nil {
 		return err
 	}
 	switch {
@@ -300,7 +299,7 @@ func (s *Server) requireLeft(c *gin.Context) error {
 	if err != nil || left {
 		return err
 	}
-	return httpbase.NewProblem("not-left", http.StatusConflict,
+	return httpio.NewProblem("not-left", http.StatusConflict,
 		fmt.Sprintf("%s has not left its cluster", s.Settings.ID), unchangedHint+recoverHint)
 }
 
@@ -314,7 +313,7 @@ type boundedMachine interface {
 func (s *Server) checkDiskCapacity(wanted *paxos.Set) error {
 	if m, ok := s.role.Machine.(boundedMachine); ok {
 		if err := m.CheckLearners(wanted.Learners); err != nil {
-			return httpbase.NewProblem("no-room-for-twins", http.StatusConflict, err.Error(),
+			return httpio.NewProblem("no-room-for-twins", http.StatusConflict, err.Error(),
 				unchangedHint+"add a learner first, delete keys, or enlarge the disks")
 		}
 	}
@@ -342,6 +341,6 @@ func (s *Server) checkNewLearners(ctx context.Context, wanted []paxos.NodeID) (r
 	}); err != nil || refusal == nil {
 		return err
 	}
-	return httpbase.NewProblem("learner-too-small", http.StatusConflict, refusal.Error(),
+	return httpio.NewProblem("learner-too-small", http.StatusConflict, refusal.Error(),
 		unchangedHint+"give that learner more memory or a larger disk, or delete keys")
 }

@@ -11,7 +11,6 @@ import (
 	"github.com/gin-gonic/gin"
 
 	"paxos/internal/base/jsonlines"
-	"paxos/internal/node/httpbase"
 	"paxos/internal/node/httpio"
 	"paxos/internal/node/serve"
 	"paxos/internal/node/transport"
@@ -227,7 +226,7 @@ func (s *Server) openStream(c *gin.Context) error {
 	switch {
 	case header.Get("Upgrade") != protocol:
 		c.Header("Upgrade", protocol)
-		return httpbase.NewProblem("wrong-protocol", http.StatusUpgradeRequired,
+		return httpio.NewProblem("wrong-protocol", http.StatusUpgradeRequired,
 			fmt.Sprintf("this endpoint's streams use %s", protocol), "")
 	case paxos.CheckNodeID(peer) != nil:
 		return httpio.BadRequest(fmt.Errorf("header %s: %w", transport.HeaderFrom, paxos.CheckNodeID(peer)), "")
@@ -247,7 +246,7 @@ func (s *Server) openStream(c *gin.Context) error {
 	}
 	s.links.Hub.SetVersions(c.Writer.Header())
 	if err := s.links.Hub.CheckVersions(peer, header); err != nil {
-		return httpbase.NewProblem("wrong-release", http.StatusConflict, err.Error(), "docs/operate/upgrade.md")
+		return httpio.NewProblem("wrong-release", http.StatusConflict, err.Error(), "docs/operate/upgrade.md")
 	}
 	if err := s.links.Hub.AdoptRule(peer, role, header); err != nil {
 		return httpio.BadRequest(err, "")
@@ -260,7 +259,7 @@ func (s *Server) openStream(c *gin.Context) error {
 	if err != nil {
 		return err
 	}
-	s.links.Hub.Accept(transport.Connection{Conn: conn, Socket: httpbase.Innermost(conn), Buffered: buffered.Reader,
+	s.links.Hub.Accept(transport.Connection{Conn: conn, Socket: httpio.Innermost(conn), Buffered: buffered.Reader,
 		Peer: peer, Role: role, Start: header.Get(transport.HeaderStart)})
 	return nil
 }

@@ -10,7 +10,6 @@ import (
 
 	"paxos/client/api"
 	"paxos/internal/base/random"
-	"paxos/internal/node/httpbase"
 	"paxos/internal/node/httpio"
 	"paxos/internal/node/serve"
 	"paxos/internal/rsm"
@@ -98,7 +97,7 @@ func (s *Server) refusalError(m paxos.Refused) error {
 	case m.Reason != paxos.NotLeading:
 		return serve.NotAppliedError(m.Reason, int(m.Answering), int(m.Needed))
 	}
-	p := httpbase.NewProblem("not-leading", http.StatusMisdirectedRequest,
+	p := httpio.NewProblem("not-leading", http.StatusMisdirectedRequest,
 		fmt.Sprintf("%s does not lead", s.Settings.ID),
 		"ask a client service; it finds the leader")
 	if m.Leader != "" {
@@ -115,7 +114,7 @@ func (s *Server) getHighest(c *gin.Context) error {
 		return s.LoopError(err, paxos.KindHighest)
 	}
 	if own.Cluster.IsZero() {
-		return httpbase.NewProblem(string(serve.NotInitialised), http.StatusConflict,
+		return httpio.NewProblem(string(serve.NotInitialised), http.StatusConflict,
 			"this acceptor belongs to no cluster yet", "paxosctl init")
 	}
 	return s.deliverAndReply(c, postedMessage{Envelope: paxos.Envelope{To: own.Node, Cluster: own.Cluster,

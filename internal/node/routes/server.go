@@ -14,7 +14,6 @@ import (
 	"paxos/acceptor"
 	"paxos/gossip"
 	"paxos/internal/base/metrics"
-	"paxos/internal/node/httpbase"
 	"paxos/internal/node/httpio"
 	"paxos/internal/node/transport"
 	"paxos/paxos"
@@ -30,8 +29,8 @@ type Links struct {
 type Port struct {
 	Frontend Frontend // nil if the state machine has no routes
 	Host     Host     // nil if the process has one node
-	Guard    *httpbase.Guard
-	Faults   *httpbase.Faults
+	Guard    *httpio.Guard
+	Faults   *httpio.Faults
 	Metrics  *metrics.Page
 	Version  string // of the program
 	EndLife  func() // cancels the context serve.Node.Life
@@ -81,7 +80,7 @@ func New(e *httpio.Endpoint, role Role, links Links, port Port) *Server {
 		ReadHeaderTimeout: headerTimeout,
 		ReadTimeout:       bodyTimeout,
 		IdleTimeout:       idleTimeout,
-		MaxHeaderBytes:    httpbase.SmallRequestBytes,
+		MaxHeaderBytes:    httpio.SmallRequestBytes,
 		ErrorLog:          port.Faults.Logger(),
 		ConnContext:       httpio.WithConn,
 	}
@@ -100,7 +99,7 @@ func (s *Server) Serve(l net.Listener) error {
 	if s.replica != nil {
 		running.Go(func() { s.followReadiness(s.Life) })
 	}
-	conns, failure := httpbase.NewQueue(), make(chan error, 1)
+	conns, failure := httpio.NewQueue(), make(chan error, 1)
 	accepting, stop := context.WithCancel(context.Background())
 	go func() { failure <- s.accept(accepting, l, conns) }()
 	_ = s.HTTP.Serve(conns) // it returns when the queue is closed: by Shutdown, or by accept
@@ -109,14 +108,14 @@ func (s *Server) Serve(l net.Listener) error {
 }
 
 // accept puts the connections of l into a queue, after their TLS handshakes. It closes the queue when it returns.
-func (s *Server) accept(ctx context.Context, l net.Listener, conns *httpbase.Queue) error {
+func (s *Server) accept(ctx context.Context, l net.Listener, conns *httpio.Queue) error {
 	defer conns.Close()
-	opener := httpbase.Opener{FirstBytes: 1, Timeout: headerTimeout}
+	opener := httpio.Opener{FirstBytes: 1, Timeout: headerTimeout}
 	if s.links.Hub.Dialer.Identity != nil {
 		opener.Secure = s.secure
 	}
-	l = httpbase.LimitConnections(l, httpbase.ConnectionLimits{MaxOpen: s.Settings.MaxConnections, Budget: s.Budget})
-	return httpbase.AcceptEach(ctx, l, s.port.Faults.AcceptFailed, func(raw net.Conn) {
+	l = httpio.LimitConnections(l, httpio.ConnectionLimits{MaxOpen: s.Settings.MaxConnections, Budget: s.Budget})
+	return httpio.AcceptEach(ctx, l, s.port.Faults.AcceptFailed, func(raw net.Conn) {
 		if c, err := opener.Open(ctx, raw); err == nil {
 			conns.Put(c)
 		}

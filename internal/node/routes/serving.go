@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"paxos/internal/base/sleep"
-	"paxos/internal/node/httpbase"
+	"paxos/internal/node/httpio"
 	"paxos/internal/node/serve"
 	"paxos/internal/session"
 	"paxos/paxos"
@@ -117,7 +117,7 @@ func (j WriteStatus) Err() error {
 	if j.Obstacle == "" {
 		return nil
 	}
-	return httpbase.NewProblem("unavailable", http.StatusServiceUnavailable, "writes fail here: "+j.Obstacle,
+	return httpio.NewProblem("unavailable", http.StatusServiceUnavailable, "writes fail here: "+j.Obstacle,
 		"paxosctl explain says what helps; a new cluster needs paxosctl init")
 }
 

@@ -12,7 +12,6 @@ import (
 	"github.com/gin-gonic/gin"
 
 	"paxos/acceptor"
-	"paxos/internal/node/httpbase"
 	"paxos/internal/node/httpio"
 	"paxos/internal/rsm"
 	"paxos/paxos"
@@ -207,7 +206,7 @@ func (s *Server) answerShort(ctx context.Context, c *gin.Context, sent, got paxo
 		if m.Reason == paxos.Preempted {
 			return explainViolation(acceptor.Preemption(a.From, m))
 		}
-		return httpbase.NewProblem("broken-rule", http.StatusConflict, fmt.Sprintf("%v: %s refuses", m.Reason, a.From),
+		return httpio.NewProblem("broken-rule", http.StatusConflict, fmt.Sprintf("%v: %s refuses", m.Reason, a.From),
 			unchangedHint+fmt.Sprintf("it has promised ballot %v, and keeps the slots from %d on. Take a ballot just "+
 				`above that, and leave out "slot"`, m.Promise, max(m.Floor, 1)))
 	case paxos.Promise:

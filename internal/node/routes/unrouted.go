@@ -8,7 +8,7 @@ import (
 
 	"github.com/gin-gonic/gin"
 
-	"paxos/internal/node/httpbase"
+	"paxos/internal/node/httpio"
 )
 
 // noRoute answers a request whose path has no route, and lists the paths that have one.
@@ -22,7 +22,7 @@ func (s *Server) noRoute(c *gin.Context) error {
 		paths = append(paths, strings.ReplaceAll(route.Path, "*", ":"))
 	}
 	slices.Sort(paths)
-	return httpbase.NewProblem("not-found", http.StatusNotFound,
+	return httpio.NewProblem("not-found", http.StatusNotFound,
 		fmt.Sprintf("%s has no %s", s.Settings.ID, c.Request.URL.Path),
 		hint+"it has "+strings.Join(slices.Compact(paths), " "))
 }
@@ -35,7 +35,7 @@ func (s *Server) noMethod(c *gin.Context) error {
 		c.Header("Allow", "GET, HEAD")
 	}
 	hint, _ := s.port.Frontend.AnswerUnrouted(c)
-	return httpbase.NewProblem("wrong-method", http.StatusMethodNotAllowed,
+	return httpio.NewProblem("wrong-method", http.StatusMethodNotAllowed,
 		fmt.Sprintf("%s does not accept %s", c.Request.URL.Path, c.Request.Method),
 		hint+"it takes "+c.Writer.Header().Get("Allow"))
 }

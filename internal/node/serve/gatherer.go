@@ -6,8 +6,8 @@ import (
 	"sync"
 	"time"
 
-	"paxos/internal/http/calls"
 	"paxos/internal/node"
+	"paxos/internal/wire/calls"
 	"paxos/paxos"
 )
 

@@ -115,7 +115,7 @@ func closeAsync(c net.Conn) {
 	go func() { _ = c.Close() }()
 }
 
-// afterClose calls f once, when c is closed. The connections of all ports report that (httpbase.LimitConnections). For
+// afterClose calls f once, when c is closed. The connections of all ports report that (httpio.LimitConnections). For
 // any other connection, afterClose calls f at once.
 func afterClose(c net.Conn, f func()) {
 	if reporter, ok := c.(interface{ AfterClose(func()) }); ok {

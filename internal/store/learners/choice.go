@@ -9,9 +9,9 @@ import (
 	"sync/atomic"
 	"time"
 
-	"paxos/internal/http/calls"
 	"paxos/internal/node/serve"
-	"paxos/internal/store/storehttp"
+	"paxos/internal/store/storeio"
+	"paxos/internal/wire/calls"
 	"paxos/paxos"
 )
 
@@ -46,7 +46,7 @@ func conditionOf(err error) int32 {
 	return working
 }
 
-func statusOf(refusal error) int { return storehttp.Problem(refusal).Status }
+func statusOf(refusal error) int { return storeio.Problem(refusal).Status }
 
 // learner is a learner at one address.
 type learner struct {

@@ -12,7 +12,7 @@ import (
 	"paxos/internal/node/serve"
 	"paxos/internal/security/tokens"
 	"paxos/internal/store"
-	"paxos/internal/store/storehttp"
+	"paxos/internal/store/storeio"
 	"paxos/paxos"
 )
 
@@ -27,8 +27,8 @@ func (c *Client) Login(ctx context.Context, proof store.Credentials, ttl time.Du
 	switch {
 	case proof.Token != "":
 	case proof.Certificate != "":
-		r.header.Set(storehttp.HeaderCertificate, url.PathEscape(proof.Certificate))
-		r.header.Set(storehttp.HeaderStamp, proof.Stamp.String())
+		r.header.Set(storeio.HeaderCertificate, url.PathEscape(proof.Certificate))
+		r.header.Set(storeio.HeaderStamp, proof.Stamp.String())
 	case proof.HasPassword():
 		(&http.Request{Header: r.header}).SetBasicAuth(proof.Name, proof.Password)
 		timeout = min(passwordTimeouts*timeout, serve.MaxTimeout)

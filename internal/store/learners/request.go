@@ -20,7 +20,7 @@ import (
 	"paxos/internal/base/timing"
 	"paxos/internal/kv"
 	"paxos/internal/node/serve"
-	"paxos/internal/store/storehttp"
+	"paxos/internal/store/storeio"
 )
 
 const (
@@ -100,7 +100,7 @@ func (r *request) httpRequest(ctx context.Context, at attempt) (*http.Request, e
 	if _, err := netip.ParseAddrPort(caller); err != nil {
 		caller = "-" // the token names the user
 	}
-	out.Header.Set(storehttp.HeaderCaller, caller)
+	out.Header.Set(storeio.HeaderCaller, caller)
 	return out, nil
 }
 
@@ -142,7 +142,7 @@ func (r *Response) Err() error {
 		Needed:    p.Needed,
 		Status:    r.Status,
 	}
-	if e.Code == serve.NotAppliedYet && r.Status == http.StatusServiceUnavailable { // httpbase.Problem writes Behind so
+	if e.Code == serve.NotAppliedYet && r.Status == http.StatusServiceUnavailable { // httpio.Problem writes Behind so
 		e.Code = serve.Behind
 	}
 	if n, err := strconv.ParseUint(r.Header.Get(api.HeaderCompacted), 10, 64); err == nil {

@@ -17,7 +17,7 @@ import (
 	"paxos/internal/kv"
 	"paxos/internal/node/serve"
 	"paxos/internal/store"
-	"paxos/internal/store/storehttp"
+	"paxos/internal/store/storeio"
 	"paxos/paxos"
 )
 
@@ -28,7 +28,7 @@ func readParameters(r store.Read) url.Values {
 		query.Set("max_age", r.MaxAge.String())
 	}
 	if r.Seen != 0 {
-		query.Set("session_token", storehttp.SessionToken(r.Seen))
+		query.Set("session_token", storeio.SessionToken(r.Seen))
 	}
 	return query
 }
@@ -121,7 +121,7 @@ func (c *Client) Place(ctx context.Context, read store.Read, q kv.Queue, place s
 	defer cancel()
 	defer context.AfterFunc(c.Life, cancel)()
 	r := &request{path: store.QueuePath(q, place.Name), parameters: query, token: read.Caller.Token,
-		header: http.Header{"Prefer": {storehttp.Minimal}}}
+		header: http.Header{"Prefer": {storeio.Minimal}}}
 	err := c.retry(ctx, read.Timeout, func(timeout time.Duration) (done bool, err error) {
 		var queue api.Queue
 		if err = c.get(ctx, askOptions{timeout: timeout, isLongPoll: true}, r, &queue); err == nil {

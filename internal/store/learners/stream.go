@@ -9,10 +9,10 @@ import (
 	"time"
 
 	"paxos/client/api"
-	"paxos/internal/http/calls"
 	"paxos/internal/store"
 	"paxos/internal/store/query"
 	"paxos/internal/wire"
+	"paxos/internal/wire/calls"
 )
 
 const (

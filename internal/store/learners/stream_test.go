@@ -16,7 +16,7 @@ import (
 	"paxos/internal/security/tlsnet"
 	"paxos/internal/store"
 	"paxos/internal/store/query"
-	"paxos/internal/store/storehttp"
+	"paxos/internal/store/storeio"
 	"paxos/internal/store/storetest"
 	"paxos/paxos"
 )
@@ -79,7 +79,7 @@ func TestQueryWithoutRoomReportsOverload(t *testing.T) {
 	defer c.Close()
 	(&budget.Hold{Account: c.queryLimit}).Force(maxConcurrentQueries)
 	_, err := c.Query(t.Context(), store.Read{Timeout: time.Millisecond}, &query.Query{})
-	if storehttp.Problem(err).Kind() != string(serve.Overloaded) {
+	if storeio.Problem(err).Kind() != string(serve.Overloaded) {
 		t.Error(err)
 	}
 }

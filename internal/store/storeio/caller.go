@@ -18,7 +18,6 @@ import (
 	"paxos/internal/security/certs"
 	"paxos/internal/store"
 	"paxos/internal/store/logins"
-	"paxos/internal/store/storehttp"
 	"paxos/paxos"
 )
 
@@ -27,15 +26,15 @@ import (
 // the certificate of the connection.
 func CredentialsOf(r *http.Request) store.Credentials {
 	peer := httpio.Peer(r.Context())
-	name, err := url.PathUnescape(r.Header.Get(storehttp.HeaderCertificate))
+	name, err := url.PathUnescape(r.Header.Get(HeaderCertificate))
 	if err == nil && name != "" && peer.HasRole(paxos.ClientRole) {
-		return store.Credentials{Certificate: name, Stamp: certs.ParseStamp(r.Header.Get(storehttp.HeaderStamp))}
+		return store.Credentials{Certificate: name, Stamp: certs.ParseStamp(r.Header.Get(HeaderStamp))}
 	}
 	values := r.Header.Values(api.HeaderAuthorization)
 	if len(values) == 0 {
 		values = r.Header.Values("Authorization")
 	}
-	return storehttp.Credentials(strings.Join(values, ", "), r.RemoteAddr, peer)
+	return Credentials(strings.Join(values, ", "), r.RemoteAddr, peer)
 }
 
 type callerKey struct{}
@@ -71,7 +70,7 @@ func (e *Endpoint) Identify(c *gin.Context) {
 	// although the certificate is still valid.
 	identified.unchecked = cached || login.User == "" || identified.proof.Certificate != ""
 	name := identified.Name()
-	forwardedFrom := c.GetHeader(storehttp.HeaderCaller)
+	forwardedFrom := c.GetHeader(HeaderCaller)
 	if forwardedFrom != "" && identified.User == "" && e.Settings.Role == paxos.LearnerRole {
 		if address, err := netip.ParseAddrPort(forwardedFrom); err == nil && address.Addr().Zone() == "" {
 			name = forwardedFrom
@@ -90,7 +89,7 @@ func (e *Endpoint) Identify(c *gin.Context) {
 func (e *Endpoint) IsForwarded(c *gin.Context) bool {
 	ctx := c.Request.Context()
 	return e.Settings.Role == paxos.LearnerRole && (httpio.Peer(ctx).HasRole(paxos.ClientRole) ||
-		!httpio.IsSecure(ctx) && c.GetHeader(storehttp.HeaderCaller) != "")
+		!httpio.IsSecure(ctx) && c.GetHeader(HeaderCaller) != "")
 }
 
 // setCaller stores the caller in the request's context. It changes the request in place, which httpio.Endpoint.InParts
@@ -118,7 +117,7 @@ func RetryableLoginError(c *gin.Context) error {
 func origin(r *http.Request) store.Caller {
 	peer := httpio.Peer(r.Context())
 	return store.Caller{Address: r.RemoteAddr, Operator: peer.Operator, IsService: peer.HasRole(paxos.ClientRole),
-		Trace: storehttp.TraceOf(r.Header)}
+		Trace: TraceOf(r.Header)}
 }
 
 // IsIdentified reports whether Identify has let a request pass.

@@ -1,6 +1,6 @@
-// Package storeio parses the keys, callers and options of the store's REST requests, and writes their answers. It
-// builds on httpio, which does the same for any node's requests. It defines no route, and sends no request to another
-// node.
+// Package storeio has what the store's HTTP ports share: credentials, session tokens, and the statuses of errors. For
+// REST and the page it also parses keys, callers and options, and writes answers. It builds on httpio, which does the
+// same for any node's requests. It defines no route, and sends no request to another node.
 package storeio
 
 import (
@@ -14,7 +14,6 @@ import (
 	"paxos/internal/node/serve"
 	"paxos/internal/store"
 	"paxos/internal/store/logins"
-	"paxos/internal/store/storehttp"
 )
 
 // Endpoint holds what all REST handlers of the store share: the node's part of the store, and its cache of logins.
@@ -27,7 +26,7 @@ type Endpoint struct {
 // Reply answers with v in JSON. Use it instead of httpio.Reply for an answer that may hold keys: it shows a key that is
 // not UTF-8 only in base64, and escapes control characters (see api.ShownJSON).
 func Reply(c *gin.Context, status int, v any) error {
-	b, err := storehttp.CompactJSON(v)
+	b, err := CompactJSON(v)
 	if err == nil {
 		httpio.Send(c, httpio.Response{Status: status, ContentType: "application/json", Body: b})
 	}
@@ -47,7 +46,7 @@ func RefineError(c *gin.Context, err error) error {
 	if e, ok := errors.AsType[*serve.Error](err); ok && store.CompactedOf(e) != 0 {
 		c.Header(api.HeaderCompacted, numberText(uint64(store.CompactedOf(e))))
 	}
-	return storehttp.Problem(err)
+	return Problem(err)
 }
 
 func numberText(n uint64) string { return strconv.FormatUint(n, 10) }

@@ -16,7 +16,6 @@ import (
 	"paxos/internal/kv"
 	"paxos/internal/node/httpio"
 	"paxos/internal/store"
-	"paxos/internal/store/storehttp"
 	"paxos/paxos"
 )
 
@@ -44,7 +43,7 @@ const retryMillis = 2000
 // hides the body from its page. So after a temporary failure, a browser gets a stream with one event, which names the
 // problem and asks it to reconnect.
 func FailWatch(c *gin.Context, err error) {
-	if storehttp.Problem(err).Status >= http.StatusInternalServerError && WantsEvents(c) {
+	if Problem(err).Status >= http.StatusInternalServerError && WantsEvents(c) {
 		_ = BeginEvents(c).writeUnavailable(err) // it fails only if the reader is gone
 		return
 	}
@@ -53,7 +52,7 @@ func FailWatch(c *gin.Context, err error) {
 
 // writeUnavailable writes the last event of a watch that this node cannot serve now.
 func (s *EventStream) writeUnavailable(why error) error {
-	problem, err := storehttp.CompactJSON(storehttp.Problem(why))
+	problem, err := CompactJSON(Problem(why))
 	if err != nil {
 		return err
 	}

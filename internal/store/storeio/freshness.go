@@ -12,7 +12,6 @@ import (
 	"paxos/client/api"
 	"paxos/internal/node/httpio"
 	"paxos/internal/store"
-	"paxos/internal/store/storehttp"
 	"paxos/paxos"
 )
 
@@ -75,7 +74,7 @@ func sessionToken(c *gin.Context) (paxos.Slot, error) {
 
 func parseToken(text string) (paxos.Slot, error) {
 	n, err := strconv.ParseUint(text, 16, 64)
-	if err != nil || storehttp.SessionToken(paxos.Slot(n)) != text {
+	if err != nil || SessionToken(paxos.Slot(n)) != text {
 		return 0, fmt.Errorf("%.40q is not a session token", text)
 	}
 	return paxos.Slot(n), nil
@@ -88,7 +87,7 @@ func WriteSource(header http.Header, s store.Source) api.Freshness {
 		Learner:      s.Learner,
 		Revision:     paxos.Number(s.Revision),
 		Applied:      s.Applied,
-		SessionToken: storehttp.SessionToken(s.Applied - 1),
+		SessionToken: SessionToken(s.Applied - 1),
 		NotCaughtUp:  s.Age < 0,
 	}
 	if f.NotCaughtUp {

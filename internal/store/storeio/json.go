@@ -6,7 +6,6 @@ import (
 	"paxos/internal/kvjson"
 	"paxos/internal/node/serve"
 	"paxos/internal/store"
-	"paxos/internal/store/storehttp"
 	"paxos/paxos"
 )
 
@@ -40,7 +39,7 @@ func LeaseJSON(l store.Lease) api.Lease {
 func CommandJSON(c serve.Command, node paxos.NodeID) api.Command {
 	return api.Command{Slot: c.Slot, Position: c.Position, Session: c.Session, Sequence: c.Sequence,
 		IdempotencyKey: c.Key,
-		Outcome:        c.OutcomePath(), Client: node, SessionToken: storehttp.SessionToken(c.Slot)}
+		Outcome:        c.OutcomePath(), Client: node, SessionToken: SessionToken(c.Slot)}
 }
 
 // OutcomeJSON converts an outcome and its result to their JSON type.
@@ -49,7 +48,7 @@ func OutcomeJSON(o store.Outcome) (out api.Outcome, err error) {
 	out = api.Outcome{Status: o.Status, Slot: c.Slot, Position: c.Position, Session: c.Session, Sequence: c.Sequence,
 		Revision: paxos.Number(o.Revision)}
 	if o.Result != nil {
-		out.Result, err = storehttp.CompactJSON(resultJSON(*o.Result))
+		out.Result, err = CompactJSON(resultJSON(*o.Result))
 	}
 	return out, err
 }
@@ -59,7 +58,7 @@ func OutcomeJSON(o store.Outcome) (out api.Outcome, err error) {
 func resultJSON(r kv.Result) any {
 	switch {
 	case r.Failure != nil:
-		return storehttp.Problem(store.FailureError(r.Failure))
+		return Problem(store.FailureError(r.Failure))
 	case r.Place != nil:
 		return PlaceJSON(store.Place{Place: *r.Place, Held: r.Place.Ahead == 0})
 	case r.Lease != nil:

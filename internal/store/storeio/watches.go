@@ -19,7 +19,6 @@ import (
 	"paxos/internal/node/serve"
 	"paxos/internal/store"
 	"paxos/internal/store/flat"
-	"paxos/internal/store/storehttp"
 	"paxos/paxos"
 )
 
@@ -84,7 +83,7 @@ func follow(ctx context.Context, stream *flat.Stream, out *EventStream) error {
 	case store.IsCompacted(err):
 		return out.Event("resync", 0, api.Resync{Revision: paxos.Number(stream.From),
 			Compacted: paxos.Number(store.CompactedOf(why)), Hint: stream.ResyncHint()})
-	case ok && storehttp.Problem(err).Status >= http.StatusInternalServerError:
+	case ok && Problem(err).Status >= http.StatusInternalServerError:
 		return out.writeUnavailable(err)
 	}
 	return err

@@ -14,7 +14,7 @@ import (
 	"paxos/internal/node/serve"
 	"paxos/internal/security/auditlog"
 	"paxos/internal/store"
-	"paxos/internal/store/storehttp"
+	"paxos/internal/store/storeio"
 	"paxos/internal/wire"
 )
 
@@ -264,9 +264,9 @@ func (g *streamedGet) appendAnswer(out *streams.Output, source *store.Source) (s
 	}
 	problem := noSuchKey(g.key)
 	if g.err != nil {
-		problem = storehttp.Problem(g.err)
+		problem = storeio.Problem(g.err)
 	}
-	text, _ := storehttp.CompactJSON(problem) // the problem of a read always encodes
+	text, _ := storeio.CompactJSON(problem) // the problem of a read always encodes
 	out.B = wire.AppendRefused(out.B, g.id, text)
 	return problem.Status
 }

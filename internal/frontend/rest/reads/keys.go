@@ -12,12 +12,10 @@ import (
 	"paxos/client/api"
 	"paxos/internal/kv"
 	"paxos/internal/kvjson"
-	"paxos/internal/node/httpbase"
 	"paxos/internal/node/httpio"
 	"paxos/internal/store"
 	"paxos/internal/store/flat"
 	"paxos/internal/store/query"
-	"paxos/internal/store/storehttp"
 	"paxos/internal/store/storeio"
 )
 
@@ -142,20 +140,20 @@ func (a *keyAnswer) response(header http.Header) httpio.Response {
 	case http.StatusNotModified:
 		return httpio.Response{Status: status}
 	case http.StatusPreconditionFailed:
-		return httpio.ProblemResponse(header, httpbase.NewProblem(string(store.ConditionFailed), status,
+		return httpio.ProblemResponse(header, httpio.NewProblem(string(store.ConditionFailed), status,
 			"the key's revision does not match If-Match", "read the key without If-Match to get its current revision"))
 	}
 	if !a.asJSON {
 		return rawResponse(header, a.found)
 	}
 	got := api.Got{KV: kvjson.KeyToJSON(*a.found, false), Freshness: fresh}
-	body, _ := storehttp.CompactJSON(got) // a key always encodes
+	body, _ := storeio.CompactJSON(got) // a key always encodes
 	return httpio.Response{Status: http.StatusOK, ContentType: "application/json", Body: body}
 }
 
-func noSuchKey(key string) *httpbase.ProblemDetails {
+func noSuchKey(key string) *httpio.ProblemDetails {
 	detail := fmt.Sprintf("there is no key %q", storeio.Clip(key))
-	return httpbase.NewProblem("no-such-key", http.StatusNotFound, detail, "")
+	return httpio.NewProblem("no-such-key", http.StatusNotFound, detail, "")
 }
 
 // rawResponse has the value as its body, and the key's other fields as headers.

@@ -14,7 +14,6 @@ import (
 	"paxos/internal/node/httpio"
 	"paxos/internal/store"
 	"paxos/internal/store/query"
-	"paxos/internal/store/storehttp"
 	"paxos/internal/store/storeio"
 	"paxos/paxos"
 )
@@ -91,7 +90,7 @@ func replyPage(c *gin.Context, h pageHandler) error {
 			return err
 		}
 		encode := func() (err error) {
-			body, err = storehttp.CompactJSON(h.format(page, source))
+			body, err = storeio.CompactJSON(h.format(page, source))
 			return err
 		}
 		if size <= budget.LargeBytes {

@@ -8,7 +8,6 @@ import (
 	"paxos/client/api"
 	"paxos/internal/base/codec"
 	"paxos/internal/kv"
-	"paxos/internal/node/httpbase"
 	"paxos/internal/node/httpio"
 	"paxos/internal/store/storeio"
 )
@@ -37,7 +36,7 @@ func (s *Server) PostRepair(c *gin.Context) error {
 	}
 	value := view.CopyOf(key, revision, hash)
 	if value == "" {
-		return httpbase.NewProblem("no-such-key", http.StatusNotFound, "this learner has no intact copy of the value",
+		return httpio.NewProblem("no-such-key", http.StatusNotFound, "this learner has no intact copy of the value",
 			"ask another learner")
 	}
 	httpio.WriteBody(c, http.StatusOK, "application/octet-stream", []byte(value))
@@ -64,7 +63,7 @@ func (s *Server) PutRepair(c *gin.Context) error {
 		return err
 	}
 	if s.reader.Supply(string(value)) == 0 {
-		return httpbase.NewProblem("no-such-key", http.StatusNotFound, "this learner has lost no value with that hash",
+		return httpio.NewProblem("no-such-key", http.StatusNotFound, "this learner has lost no value with that hash",
 			"GET /repair lists the lost values")
 	}
 	return storeio.Reply(c, http.StatusOK, struct{}{})

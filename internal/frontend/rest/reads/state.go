@@ -9,7 +9,6 @@ import (
 	"paxos/internal/kv"
 	"paxos/internal/node/httpio"
 	"paxos/internal/store"
-	"paxos/internal/store/storehttp"
 	"paxos/internal/store/storeio"
 	"paxos/paxos"
 )
@@ -68,7 +67,7 @@ func (s *Server) GetQueue(q kv.Queue) httpio.Handler {
 			return err
 		}
 		// A brief answer omits the other waiters. Otherwise each of a thousand waiters would receive the whole queue.
-		brief := token != 0 && httpio.Prefers(c, storehttp.Minimal)
+		brief := token != 0 && httpio.Prefers(c, storeio.Minimal)
 		places, source, err := s.reader.Places(c.Request.Context(), read,
 			store.PlaceQuery{Queue: q, Name: name, Token: token, Brief: brief}, s.Feed.Await)
 		if token != 0 {

@@ -13,7 +13,7 @@ import (
 	"paxos/internal/node/serve"
 	"paxos/internal/store"
 	"paxos/internal/store/query"
-	"paxos/internal/store/storehttp"
+	"paxos/internal/store/storeio"
 	"paxos/internal/wire"
 )
 
@@ -211,7 +211,7 @@ func (s *readStream) answer(out *streams.Output, g *readGroup) {
 // encode returns the answer to one read, which is valid until the next call.
 func (s *readStream) encode(k *store.KeyRead, source store.Source, refusal error) wire.Answer {
 	if refusal != nil {
-		response := httpio.ProblemResponse(http.Header{}, storehttp.Problem(refusal))
+		response := httpio.ProblemResponse(http.Header{}, storeio.Problem(refusal))
 		return wire.Answer{Status: response.Status, Body: response.Body}
 	}
 	answer := query.AnswerOfKey(k, source)

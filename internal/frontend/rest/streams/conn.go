@@ -5,7 +5,7 @@ import (
 	"net"
 	"time"
 
-	"paxos/internal/node/httpbase"
+	"paxos/internal/node/httpio"
 	"paxos/internal/wire"
 )
 
@@ -45,5 +45,5 @@ func (c *Conn) Read(b []byte) (int, error) {
 
 // Write implements io.Writer.
 func (c *Conn) Write(b []byte) (int, error) {
-	return httpbase.WriteWithin(c.Conn, b, partBytes, wire.WriteLimit)
+	return httpio.WriteWithin(c.Conn, b, partBytes, wire.WriteLimit)
 }

@@ -2,5 +2,5 @@
 // client services. Package internal/wire defines the frames.
 //
 // It knows neither commands nor reads: a Handler does. internal/frontend/rest/writes and internal/frontend/rest/reads
-// have the handlers, and internal/http/calls is the client of both.
+// have the handlers, and internal/wire/calls is the client of both.
 package streams

@@ -13,7 +13,7 @@ import (
 
 	"paxos/internal/base/budget"
 	"paxos/internal/base/metrics"
-	"paxos/internal/node/httpbase"
+	"paxos/internal/node/httpio"
 	"paxos/internal/node/serve"
 	"paxos/internal/store/storeio"
 	"paxos/internal/wire"
@@ -63,7 +63,7 @@ func Stopping(e *storeio.Endpoint) error {
 func (s *Server) Open(c *gin.Context) error {
 	if c.Request.Header.Get("Upgrade") != s.Protocol {
 		c.Header("Upgrade", s.Protocol)
-		return httpbase.NewProblem("wrong-protocol", http.StatusUpgradeRequired,
+		return httpio.NewProblem("wrong-protocol", http.StatusUpgradeRequired,
 			fmt.Sprintf("this endpoint's streams use %s", s.Protocol), "")
 	}
 	if s.endpoint.Life.Err() != nil {

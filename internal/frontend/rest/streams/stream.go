@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"paxos/internal/base/budget"
-	"paxos/internal/node/httpbase"
+	"paxos/internal/node/httpio"
 	"paxos/internal/store/storeio"
 	"paxos/internal/wire"
 )
@@ -34,16 +34,16 @@ type Output struct {
 	err  error
 }
 
-// WriteIfFull writes the buffer if it has reached httpbase.PartBytes.
+// WriteIfFull writes the buffer if it has reached httpio.PartBytes.
 func (o *Output) WriteIfFull() {
-	if len(o.B) >= httpbase.PartBytes {
+	if len(o.B) >= httpio.PartBytes {
 		o.write()
 	}
 }
 
 func (o *Output) write() {
 	if len(o.B) > 0 && o.err == nil {
-		_, o.err = httpbase.WriteInParts(o.B, 2*httpbase.PartBytes, func(part []byte) (int, error) {
+		_, o.err = httpio.WriteInParts(o.B, 2*httpio.PartBytes, func(part []byte) (int, error) {
 			o.link.Begin() // the budget takes a long write for a stall, so a large answer is several writes
 			defer o.link.End()
 			return o.conn.Write(part)
@@ -168,7 +168,7 @@ func (s *Stream) close(fault string) {
 			return
 		}
 	}
-	if half, ok := httpbase.Innermost(raw).(interface{ CloseWrite() error }); ok && half.CloseWrite() == nil {
+	if half, ok := httpio.Innermost(raw).(interface{ CloseWrite() error }); ok && half.CloseWrite() == nil {
 		_, _ = io.Copy(io.Discard, raw)
 	}
 }
@@ -242,7 +242,7 @@ func (s *Stream) awaitWindow() error {
 }
 
 // maxKeptBuffer is the largest output buffer that is kept for the next answers.
-const maxKeptBuffer = 2 * httpbase.PartBytes
+const maxKeptBuffer = 2 * httpio.PartBytes
 
 // write writes answers and heartbeats until reading has ended and all requests are answered.
 func (s *Stream) write() error {

@@ -11,7 +11,6 @@ import (
 
 	"paxos/client/api"
 	"paxos/internal/kv"
-	"paxos/internal/node/httpbase"
 	"paxos/internal/node/httpio"
 	"paxos/internal/node/serve"
 	"paxos/internal/security/certs"
@@ -28,7 +27,7 @@ func passwordHash(c *gin.Context) (string, error) {
 		Password   string `json:"password"`
 		NoPassword bool   `json:"no_password"`
 	}
-	if err := httpio.ReadJSON(c, httpbase.SmallRequestBytes, &request, passwordHint); err != nil {
+	if err := httpio.ReadJSON(c, httpio.SmallRequestBytes, &request, passwordHint); err != nil {
 		return "", err
 	}
 	switch {

@@ -12,7 +12,6 @@ import (
 
 	"paxos/client/api"
 	"paxos/internal/kv"
-	"paxos/internal/node/httpbase"
 	"paxos/internal/node/httpio"
 	"paxos/internal/node/serve"
 	"paxos/internal/store"
@@ -252,7 +251,7 @@ func (s *Server) Compact(c *gin.Context) error {
 	var request struct {
 		Revision *paxos.Number `json:"revision"`
 	}
-	if err := httpio.ReadJSON(c, httpbase.SmallRequestBytes, &request, hint); err != nil {
+	if err := httpio.ReadJSON(c, httpio.SmallRequestBytes, &request, hint); err != nil {
 		return err
 	}
 	if request.Revision == nil || *request.Revision == 0 {

@@ -13,7 +13,6 @@ import (
 
 	"paxos/client/api"
 	"paxos/internal/kv"
-	"paxos/internal/node/httpbase"
 	"paxos/internal/node/httpio"
 	"paxos/internal/store"
 	"paxos/internal/store/storeio"
@@ -80,7 +79,7 @@ func (s *Server) PostLease(c *gin.Context) error {
 		ttlJSON
 		Lease kv.LeaseID `json:"lease"`
 	}
-	if err := httpio.ReadJSON(c, httpbase.SmallRequestBytes, &request, hint); err != nil {
+	if err := httpio.ReadJSON(c, httpio.SmallRequestBytes, &request, hint); err != nil {
 		return err
 	}
 	ttl, err := request.read()

@@ -7,9 +7,9 @@ import (
 	"unicode/utf8"
 
 	"paxos/client/api"
-	"paxos/internal/node/httpbase"
+	"paxos/internal/node/httpio"
 	"paxos/internal/store"
-	"paxos/internal/store/storehttp"
+	"paxos/internal/store/storeio"
 )
 
 // An NDJSON request may have thousands of lines, so the error (a problem+json object) for a refused line names the
@@ -19,8 +19,8 @@ import (
 const maxKeyRunesInProblem = 256
 
 // problem converts an error of the command to a REST problem that names the line and its key.
-func (c *pendingCommand) problem(err error) *httpbase.ProblemDetails {
-	p := *storehttp.Problem(err)
+func (c *pendingCommand) problem(err error) *httpio.ProblemDetails {
+	p := *storeio.Problem(err)
 	if c.isRecord && p.Kind() == string(store.NoLease) {
 		p.Hint = endedLeaseHint
 	}

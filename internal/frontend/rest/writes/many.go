@@ -19,7 +19,6 @@ import (
 	"paxos/internal/base/jsonlines"
 	"paxos/internal/base/timing"
 	"paxos/internal/kv"
-	"paxos/internal/node/httpbase"
 	"paxos/internal/node/httpio"
 	"paxos/internal/store"
 	"paxos/internal/store/storeio"
@@ -95,10 +94,10 @@ func (s *Server) readCommand(b []byte) (*pendingCommand, error) {
 // commandAnswer is the outcome of one of many commands. It has one of Sent (an appended value), Written (an operation
 // on a key) and Problem (an error).
 type commandAnswer struct {
-	Sent    *api.Sent                `json:"sent,omitempty"`
-	Written any                      `json:"written,omitempty"`
-	Problem *httpbase.ProblemDetails `json:"problem,omitempty"`
-	Hint    string                   `json:"hint,omitempty"`
+	Sent    *api.Sent              `json:"sent,omitempty"`
+	Written any                    `json:"written,omitempty"`
+	Problem *httpio.ProblemDetails `json:"problem,omitempty"`
+	Hint    string                 `json:"hint,omitempty"`
 }
 
 // answer returns the outcome of a finished command. If the store has refused the caller's login, answer calls

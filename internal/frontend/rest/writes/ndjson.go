@@ -17,11 +17,9 @@ import (
 	"paxos/internal/base/budget"
 	"paxos/internal/base/jsonlines"
 	"paxos/internal/kv"
-	"paxos/internal/node/httpbase"
 	"paxos/internal/node/httpio"
 	"paxos/internal/node/serve"
 	"paxos/internal/store"
-	"paxos/internal/store/storehttp"
 	"paxos/internal/store/storeio"
 )
 
@@ -307,7 +305,7 @@ func (r *ndjsonRequest) write(w gin.ResponseWriter) bool {
 			}
 		}
 		answer := r.server.answer(pending.pendingCommand, r.caller.RetryableLoginError)
-		line, _ := storehttp.CompactJSON(answer) // it always encodes
+		line, _ := storeio.CompactJSON(answer) // it always encodes
 		out.b = append(out.b, line...)
 		pending.DropResult()
 		r.pendingCost.Add(-pending.cost)
@@ -315,7 +313,7 @@ func (r *ndjsonRequest) write(w gin.ResponseWriter) bool {
 		case r.answered <- struct{}{}:
 		default:
 		}
-		if len(out.b) > httpbase.PartBytes && !out.flush() {
+		if len(out.b) > httpio.PartBytes && !out.flush() {
 			return false
 		}
 	}

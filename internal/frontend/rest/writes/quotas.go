@@ -9,7 +9,6 @@ import (
 
 	"paxos/client/api"
 	"paxos/internal/kv"
-	"paxos/internal/node/httpbase"
 	"paxos/internal/node/httpio"
 	"paxos/internal/store/storeio"
 	"paxos/paxos"
@@ -20,7 +19,7 @@ const quotaHint = `for example PUT /quotas/team-b/ with {"bytes":"2147483648","k
 // PutQuota answers PUT /quotas/PREFIX.
 func (s *Server) PutQuota(c *gin.Context) error {
 	var q api.Quota
-	if err := httpio.ReadJSON(c, httpbase.SmallRequestBytes, &q, quotaHint); err != nil {
+	if err := httpio.ReadJSON(c, httpio.SmallRequestBytes, &q, quotaHint); err != nil {
 		return err
 	}
 	if q.Bytes == 0 || max(q.Bytes, q.Keys) > math.MaxInt {

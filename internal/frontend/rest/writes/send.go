@@ -9,7 +9,6 @@ import (
 
 	"paxos/client/api"
 	"paxos/internal/kv"
-	"paxos/internal/node/httpbase"
 	"paxos/internal/node/httpio"
 	"paxos/internal/store"
 	"paxos/internal/store/storeio"
@@ -40,7 +39,7 @@ func (s *Server) PostSend(c *gin.Context) error {
 		return s.postLines(c, call.Timeout, false)
 	}
 	// In JSON, one byte of a value may take six: \u0000.
-	b, err := httpio.ReadBody(c, 6*int64(s.Settings.MaxValueBytes)+httpbase.SmallRequestBytes)
+	b, err := httpio.ReadBody(c, 6*int64(s.Settings.MaxValueBytes)+httpio.SmallRequestBytes)
 	if err != nil {
 		return err
 	}

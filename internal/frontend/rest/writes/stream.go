@@ -12,7 +12,7 @@ import (
 	"paxos/internal/base/timing"
 	"paxos/internal/frontend/rest/streams"
 	"paxos/internal/store"
-	"paxos/internal/store/storehttp"
+	"paxos/internal/store/storeio"
 	"paxos/internal/wire"
 	"paxos/paxos"
 )
@@ -220,9 +220,9 @@ func (c *streamedCommand) appendAnswer(out *streams.Output, now time.Time) {
 	if c.refusal == nil && store.IsUnauthenticated(err) {
 		err = cmp.Or(c.stream.stream.Caller.RetryableLoginError(), err)
 	}
-	problem := storehttp.Problem(err)
+	problem := storeio.Problem(err)
 	s.streams.Route.Answered(problem.Status, now.Sub(c.begun), false)
-	text, err := storehttp.CompactJSON(problem)
+	text, err := storeio.CompactJSON(problem)
 	if err != nil {
 		text = []byte(`{"type":"urn:paxos:internal","status":500,"detail":"the problem cannot be encoded as JSON"}`)
 	}

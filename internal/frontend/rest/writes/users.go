@@ -7,7 +7,6 @@ import (
 
 	"paxos/client/api"
 	"paxos/internal/kv"
-	"paxos/internal/node/httpbase"
 	"paxos/internal/node/httpio"
 	"paxos/internal/store"
 	"paxos/internal/store/storeio"
@@ -103,7 +102,7 @@ func (s *Server) GrantPermission(c *gin.Context) error {
 	}
 	var request api.Permission
 	// A permission has two keys, and in JSON one byte may take six.
-	limit := httpbase.SmallRequestBytes + int64(12*s.Node.Settings.MaxKeyBytes)
+	limit := httpio.SmallRequestBytes + int64(12*s.Node.Settings.MaxKeyBytes)
 	if err := httpio.ReadJSON(c, limit, &request, permissionHint); err != nil {
 		return err
 	}

@@ -1,4 +1,4 @@
-package plans
+package backup
 
 import (
 	"errors"
@@ -53,7 +53,7 @@ func TestRecoveryIsPlannedOnlyAfterAQuorumIsLost(t *testing.T) {
 		{"an acceptor is silent", "a", "b", "", exit.Unavailable, "", false},
 		{"an unknown node is given up", "ab", "", "x", exit.Usage, "", false},
 	} {
-		plan, err := NewRecovery(survivingNodes(c.blank, c.silent), nil, nil, nodeIDs(strings.Split(c.without, "")))
+		plan, err := planRecovery(survivingNodes(c.blank, c.silent), nil, nil, nodeIDs(strings.Split(c.without, "")))
 		if exitCodeOf(err) != c.code || err == nil && (plan.Source != c.source || (plan.Doubt != "") != c.doubt) {
 			t.Errorf("%s: NewRecovery = %+v, %v; want exit code %d, source %q, doubt %v",
 				c.name, plan, err, c.code, c.source, c.doubt)

@@ -1,5 +1,5 @@
 //go:build !linux
 
-package httpbase
+package httpio
 
 func limitUnsent(uintptr) {}

@@ -1,4 +1,4 @@
-package plans
+package backup
 
 import (
 	"strings"

@@ -1,4 +1,4 @@
-package plans
+package backup
 
 import (
 	"slices"
@@ -10,10 +10,10 @@ import (
 	"paxos/paxos"
 )
 
-// Restore is the plan for making a new cluster from a backup.
-type Restore struct {
+// restorePlan is the plan for making a new cluster from a backup.
+type restorePlan struct {
 	Cluster   paxos.ClusterID
-	Revisions Revisions
+	Revisions revisionKind
 	Config    paxos.Seeds
 	Acceptors []diagnose.NodeStatus // all acceptors of the configuration
 	Learners  []diagnose.NodeStatus // the learners that must be sent the state
@@ -34,34 +34,34 @@ func requiredCopies(acceptors, learners []paxos.NodeID) int {
 	return set.Copies()
 }
 
-// ExistingClusterHint is the advice if the nodes already belong to a cluster. It never advises emptying a directory,
+// existingClusterHint is the advice if the nodes already belong to a cluster. It never advises emptying a directory,
 // because the backup may be older than the data there.
-const ExistingClusterHint = "nothing was changed; their data may be newer than the backup. If acceptors' disks are " +
+const existingClusterHint = "nothing was changed; their data may be newer than the backup. If acceptors' disks are " +
 	"lost, " +
 	"paxosctl recover makes a cluster from the learners' state. To restore the backup, start all nodes with " +
 	"new data directories, and keep the present ones; restore --prefix writes keys into the existing cluster"
 
-// Revisions says from which clock a restored cluster takes its first revision, which must exceed all revisions of the
-// lost cluster. Never change the strings: they are hashed into cluster ids.
-type Revisions string
+// revisionKind says from which clock a restored cluster takes its first revision, which must exceed all revisions of
+// the lost cluster. Never change the strings: they are hashed into cluster ids.
+type revisionKind string
 
 // The kinds of revisions.
 const (
-	ShortRevisions Revisions = "short" // at most 14 digits; see kv.View.Successor
-	LongRevisions  Revisions = "long"  // the Unix time in microseconds; see kv.View.LongSuccessor
-	// EarlierRevisions are long revisions, in a restore that was begun by a release before 5.
-	EarlierRevisions Revisions = ""
+	shortRevisions revisionKind = "short" // at most 14 digits; see kv.View.Successor
+	longRevisions  revisionKind = "long"  // the Unix time in microseconds; see kv.View.LongSuccessor
+	// earlierRevisions are long revisions, in a restore that was begun by a release before 5.
+	earlierRevisions revisionKind = ""
 )
 
 // restoredID returns the id of a restored cluster. It is derived from the backup's digest and the time of the restore,
 // so a later run can recognise an unfinished restore of the same backup.
-func restoredID(at uint64, backup paxos.Digest, revisions Revisions) paxos.ClusterID {
+func restoredID(at uint64, backup paxos.Digest, revisions revisionKind) paxos.ClusterID {
 	return paxos.RestoredID(at, backup, string(revisions))
 }
 
 // revisionsOf reports whether a cluster was restored from a backup, and with which revisions.
-func revisionsOf(id paxos.ClusterID, backup paxos.Digest) (Revisions, bool) {
-	for _, revisions := range []Revisions{ShortRevisions, LongRevisions, EarlierRevisions} {
+func revisionsOf(id paxos.ClusterID, backup paxos.Digest) (revisionKind, bool) {
+	for _, revisions := range []revisionKind{shortRevisions, longRevisions, earlierRevisions} {
 		if expected := restoredID(id.RestoredAt(), backup, revisions); id == expected || id == expected.Closed() {
 			return revisions, true
 		}
@@ -74,12 +74,12 @@ func isRestoredFrom(id paxos.ClusterID, backup paxos.Digest) bool {
 	return ok
 }
 
-// NewRestore plans a restore of the backup with this digest. The nodes must be blank, or partly restored from the same
+// planRestore plans a restore of the backup with this digest. The nodes must be blank, or partly restored from the same
 // backup. A partial restore keeps the kind of revisions with which it began, and wanted is ignored.
 //
 // All acceptors must answer, and so must enough learners to hold the state. The learners are not counted if an acceptor
 // has joined already and no answering learner lacks the state.
-func NewRestore(nodes []diagnose.NodeStatus, backup paxos.Digest, wanted Revisions) (plan Restore, err error) {
+func planRestore(nodes []diagnose.NodeStatus, backup paxos.Digest, wanted revisionKind) (plan restorePlan, err error) {
 	if err := plan.findExistingCluster(nodes, backup); err != nil {
 		return plan, err
 	}
@@ -110,7 +110,7 @@ func NewRestore(nodes []diagnose.NodeStatus, backup paxos.Digest, wanted Revisio
 				"%s does not answer, and no cluster is made without it", id)
 		}
 		if h := nodes[i].Health; h.Status == "mute" {
-			return plan, exit.Errorf(exit.Conflict, ExistingClusterHint,
+			return plan, exit.Errorf(exit.Conflict, existingClusterHint,
 				"%s may not vote, and no cluster is made without it: %s",
 				id, h.Why)
 		}
@@ -152,7 +152,7 @@ func applyAccessMode(id paxos.ClusterID, nodes []diagnose.NodeStatus) (paxos.Clu
 
 // findExistingCluster sets p.Cluster and p.AcceptorJoined if nodes belong to an unfinished restore of this backup. It
 // returns an error if a node belongs to any other cluster.
-func (p *Restore) findExistingCluster(nodes []diagnose.NodeStatus, backup paxos.Digest) error {
+func (p *restorePlan) findExistingCluster(nodes []diagnose.NodeStatus, backup paxos.Digest) error {
 	nodesOf := map[paxos.ClusterID][]paxos.NodeID{}
 	var ids []paxos.ClusterID // in the order of nodes
 	// stateless stays true if no acceptor or learner belongs to an unrelated cluster.
@@ -178,7 +178,7 @@ func (p *Restore) findExistingCluster(nodes []diagnose.NodeStatus, backup paxos.
 		switch {
 		case id == p.Cluster:
 		case isRestoredFrom(id, backup):
-			return exit.Errorf(exit.Conflict, ExistingClusterHint,
+			return exit.Errorf(exit.Conflict, existingClusterHint,
 				"two restores of this backup were begun: %s belong to cluster %s, and %s to cluster %s",
 				human.List(nodesOf[id]), id, human.List(nodesOf[p.Cluster]), p.Cluster)
 		case stateless:
@@ -187,7 +187,7 @@ func (p *Restore) findExistingCluster(nodes []diagnose.NodeStatus, backup paxos.
 					"so a restart makes them forget their cluster",
 				"%s still belong to cluster %s", human.List(nodesOf[id]), id)
 		default:
-			return exit.Errorf(exit.Conflict, ExistingClusterHint, "cluster %s is there: %s", id,
+			return exit.Errorf(exit.Conflict, existingClusterHint, "cluster %s is there: %s", id,
 				human.List(nodesOf[id]))
 		}
 	}

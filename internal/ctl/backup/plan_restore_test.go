@@ -1,4 +1,4 @@
-package plans
+package backup
 
 import (
 	"strings"
@@ -36,8 +36,8 @@ type nodeEdit = func(*diagnose.NodeStatus)
 
 var (
 	otherCluster  = paxos.ClusterID{7}
-	thisRestore   = restoredID(5, backupDigest, ShortRevisions)
-	secondRestore = restoredID(6, backupDigest, ShortRevisions)
+	thisRestore   = restoredID(5, backupDigest, shortRevisions)
+	secondRestore = restoredID(6, backupDigest, shortRevisions)
 )
 
 func inCluster(id paxos.ClusterID) nodeEdit {
@@ -100,7 +100,7 @@ func TestRestoreChecksThatNodesCanFormTheCluster(t *testing.T) {
 			changes{"learner1": withDiskOf(thisRestore), "learner2": withDiskOf(secondRestore)}, exit.Conflict,
 			"two restores of this backup", false, 0},
 		"a learner holds an unfinished restore of another backup": {
-			changes{"learner1": withDiskOf(restoredID(5, paxos.Digest{9}, ShortRevisions))},
+			changes{"learner1": withDiskOf(restoredID(5, paxos.Digest{9}, shortRevisions))},
 			exit.Conflict, "is there: learner1", false, 0},
 	} {
 		nodes := blankNodes()
@@ -111,7 +111,7 @@ func TestRestoreChecksThatNodesCanFormTheCluster(t *testing.T) {
 				resumes = resumes || nodes[i].Health != nil && nodes[i].ClusterID() == thisRestore
 			}
 		}
-		plan, err := NewRestore(nodes, backupDigest, ShortRevisions)
+		plan, err := planRestore(nodes, backupDigest, shortRevisions)
 		if exitCodeOf(err) != c.code || err != nil && !strings.Contains(err.Error(), c.wantError) {
 			t.Errorf("%s: got exit code %d with %v, want %d with %q", name, exitCodeOf(err), err, c.code, c.wantError)
 		}
@@ -126,7 +126,7 @@ func TestRestoreChecksThatNodesCanFormTheCluster(t *testing.T) {
 }
 
 func TestRestoredClusterIDIdentifiesItsBackup(t *testing.T) {
-	one, another := restoredID(1, backupDigest, ShortRevisions), restoredID(2, backupDigest, ShortRevisions)
+	one, another := restoredID(1, backupDigest, shortRevisions), restoredID(2, backupDigest, shortRevisions)
 	if one == another || !isRestoredFrom(one, backupDigest) || isRestoredFrom(one, paxos.Digest{2}) ||
 		isRestoredFrom(paxos.ClusterID{}, backupDigest) {
 		t.Errorf("ids %v and %v must differ, and match only their own backup", one, another)
@@ -135,10 +135,10 @@ func TestRestoredClusterIDIdentifiesItsBackup(t *testing.T) {
 
 // If a resumed restore changed the kind of revisions, two learners of one cluster would get different states.
 func TestRestoreResumesWithItsOriginalRevisions(t *testing.T) {
-	for _, original := range []Revisions{ShortRevisions, LongRevisions, EarlierRevisions} {
+	for _, original := range []revisionKind{shortRevisions, longRevisions, earlierRevisions} {
 		nodes := blankNodes()
 		nodes[0].Health.Cluster = restoredID(5, backupDigest, original)
-		if plan, err := NewRestore(nodes, backupDigest, ShortRevisions); err != nil || plan.Revisions != original {
+		if plan, err := planRestore(nodes, backupDigest, shortRevisions); err != nil || plan.Revisions != original {
 			t.Errorf("%q is resumed as %q: %v", original, plan.Revisions, err)
 		}
 	}

@@ -1,4 +1,4 @@
-package plans
+package backup
 
 import (
 	"cmp"
@@ -13,8 +13,9 @@ import (
 	"paxos/paxos"
 )
 
-// Recovery is the plan of paxosctl recover, which makes a new cluster from the nodes that survive the loss of a quorum.
-type Recovery struct {
+// recoveryPlan is the plan of paxosctl recover, which makes a new cluster from the nodes that survive the loss of a
+// quorum.
+type recoveryPlan struct {
 	// Cluster is the lost cluster. Configuration is its last configuration, or nil if that is unknown.
 	Cluster       paxos.ClusterID      `json:"cluster"`
 	Configuration *paxos.Configuration `json:"configuration"`
@@ -40,29 +41,29 @@ type Recovery struct {
 	// it.
 	Resumes bool `json:"resumes,omitempty"`
 
-	Nodes map[paxos.NodeID]*Survivor `json:"-"` // the nodes that answer
+	Nodes map[paxos.NodeID]*survivor `json:"-"` // the nodes that answer
 }
 
-// Survivor is a node that answers, with its decoded state.
-type Survivor struct {
+// survivor is a node that answers, with its decoded state.
+type survivor struct {
 	diagnose.NodeStatus
 	State api.RoleState
 }
 
 // HasUnsaved reports whether a learner has applied slots that may not be on its disk yet.
-func (s *Survivor) HasUnsaved() bool {
+func (s *survivor) HasUnsaved() bool {
 	return s.State.CaughtUp && s.State.Applied-1 > max(s.State.Snapshot, s.State.Interim)
 }
 
 const unchangedPrefix = "nothing was changed; "
 
-// NewRecovery finds the lost cluster, and chooses the members of the new cluster. seenDisks lists the acceptors' disks
+// planRecovery finds the lost cluster, and chooses the members of the new cluster. seenDisks lists the acceptors' disks
 // from which the learners get answers. acceptors and without are the values of --onto and --without.
-func NewRecovery(nodes []diagnose.NodeStatus, seenDisks []client.SeenDisk,
-	acceptors, without []paxos.NodeID) (*Recovery, error) {
+func planRecovery(nodes []diagnose.NodeStatus, seenDisks []client.SeenDisk,
+	acceptors, without []paxos.NodeID) (*recoveryPlan, error) {
 	acceptors = resolveMachineNames(nodes, acceptors, paxos.AcceptorRole)
 	without = resolveMachineNames(nodes, without, paxos.LearnerRole)
-	p := &Recovery{Remaining: []paxos.NodeID{}, Nodes: map[paxos.NodeID]*Survivor{}}
+	p := &recoveryPlan{Remaining: []paxos.NodeID{}, Nodes: map[paxos.NodeID]*survivor{}}
 	for _, n := range nodes {
 		if n.Health == nil || slices.Contains(without, n.ID) {
 			continue
@@ -72,7 +73,7 @@ func NewRecovery(nodes []diagnose.NodeStatus, seenDisks []client.SeenDisk,
 			err = new(paxos.Standing).UnmarshalText([]byte(state.Standing)) // a later release may add standings
 		}
 		if err == nil {
-			p.Nodes[n.ID] = &Survivor{NodeStatus: n, State: state}
+			p.Nodes[n.ID] = &survivor{NodeStatus: n, State: state}
 		}
 	}
 	if err := p.findCluster(); err != nil {
@@ -99,7 +100,7 @@ func NewRecovery(nodes []diagnose.NodeStatus, seenDisks []client.SeenDisk,
 // unseenQuorum returns the acceptors whose old disks do not answer, if they are enough to elect a leader and choose
 // values (c.Lead). An acceptor that answers with a new disk counts too, because it may run on a new host while the old
 // host still runs.
-func (p *Recovery) unseenQuorum() []paxos.NodeID {
+func (p *recoveryPlan) unseenQuorum() []paxos.NodeID {
 	c := p.Configuration
 	isUnseen := func(disk paxos.StoreOf) bool {
 		s := p.Nodes[disk.Acceptor]
@@ -136,26 +137,26 @@ func resolveMachineNames(nodes []diagnose.NodeStatus, names []paxos.NodeID, role
 }
 
 // WithRole returns the answering nodes of a role, sorted by id.
-func (p *Recovery) WithRole(role paxos.RoleName) (list []*Survivor) {
+func (p *recoveryPlan) WithRole(role paxos.RoleName) (list []*survivor) {
 	for _, s := range p.Nodes {
 		if s.Role == role {
 			list = append(list, s)
 		}
 	}
-	slices.SortFunc(list, func(a, b *Survivor) int { return cmp.Compare(a.ID, b.ID) })
+	slices.SortFunc(list, func(a, b *survivor) int { return cmp.Compare(a.ID, b.ID) })
 	return list
 }
 
 // findCluster picks the cluster of the learner that has applied the most slots. After an interrupted recovery that is
 // the new cluster, because its slots are higher.
-func (p *Recovery) findCluster() error {
+func (p *recoveryPlan) findCluster() error {
 	learners := p.WithRole(paxos.LearnerRole)
 	if len(learners) == 0 {
 		return exit.Errorf(exit.Unavailable,
 			unchangedPrefix+"start a learner with its data directory, or use paxosctl restore",
 			"no learner answers, apart from those in --without")
 	}
-	source := slices.MaxFunc(learners, func(a, b *Survivor) int {
+	source := slices.MaxFunc(learners, func(a, b *survivor) int {
 		return cmp.Compare(a.State.Applied, b.State.Applied)
 	})
 	p.Source, p.Applied, p.Cluster = source.ID, source.State.Applied, source.ClusterID()
@@ -193,7 +194,7 @@ func (p *Recovery) findCluster() error {
 // leader, and a learner can follow that leader. A disk counts if a learner hears it, if it answers paxosctl itself, or
 // if a proposer hears it and no change of members is under way. It does not count if any node takes it for a clone. A
 // configuration that has not begun (Since is 0) also needs a quorum of the previous one.
-func (p *Recovery) checkRecoveryNeeded(nodes []diagnose.NodeStatus, seenDisks []client.SeenDisk) error {
+func (p *recoveryPlan) checkRecoveryNeeded(nodes []diagnose.NodeStatus, seenDisks []client.SeenDisk) error {
 	c := p.Configuration
 	if c == nil || p.learnersAreStuck() {
 		return nil
@@ -228,20 +229,20 @@ func (p *Recovery) checkRecoveryNeeded(nodes []diagnose.NodeStatus, seenDisks []
 
 // learnersAreStuck reports whether no learner can make progress, however many acceptors vote. A learner is stuck if it
 // waits for a lost value, or has no readable state from which the remaining log continues.
-func (p *Recovery) learnersAreStuck() bool {
+func (p *recoveryPlan) learnersAreStuck() bool {
 	floor := paxos.Slot(0)
 	for _, id := range p.Remaining {
 		floor = max(floor, p.Nodes[id].State.Floor)
 	}
 	learners := p.WithRole(paxos.LearnerRole)
-	return !slices.ContainsFunc(learners, func(s *Survivor) bool {
+	return !slices.ContainsFunc(learners, func(s *survivor) bool {
 		return !s.State.LacksValue && s.State.Applied >= floor
 	})
 }
 
 // chooseLearners picks the configured learners, and sets Doubt if they may lack an acknowledged write. That is so if
 // one is left out by --without, or has not caught up since it restarted.
-func (p *Recovery) chooseLearners(nodes []diagnose.NodeStatus, without []paxos.NodeID) error {
+func (p *recoveryPlan) chooseLearners(nodes []diagnose.NodeStatus, without []paxos.NodeID) error {
 	listed := idsOfRole(nodes, paxos.LearnerRole)
 	if p.Configuration != nil {
 		listed = p.Configuration.ListedLearners()
@@ -271,7 +272,7 @@ func (p *Recovery) chooseLearners(nodes []diagnose.NodeStatus, without []paxos.N
 	return nil
 }
 
-func (p *Recovery) chooseAcceptors(nodes []diagnose.NodeStatus, named []paxos.NodeID) error {
+func (p *recoveryPlan) chooseAcceptors(nodes []diagnose.NodeStatus, named []paxos.NodeID) error {
 	switch p.Acceptors = diagnose.Sorted(paxos.Union(named)); {
 	case len(named) > 0:
 	case p.Configuration != nil:
@@ -312,7 +313,7 @@ func idsOfRole(nodes []diagnose.NodeStatus, role paxos.RoleName) (ids []paxos.No
 
 // Missing describes the writes that the recovered state may lack. It is complete up to the given revision, which is 0
 // if it is not known.
-func (p *Recovery) Missing(revision paxos.Number) string {
+func (p *recoveryPlan) Missing(revision paxos.Number) string {
 	if p.Resumes {
 		return "what the plan of the interrupted run has named"
 	}

@@ -1,6 +1,4 @@
-// Package storehttp has the helpers that all of the store's HTTP ports share, beyond those of httpbase: credentials,
-// session tokens, and the statuses of the store's errors. It has no endpoint and does not import gin.
-package storehttp
+package storeio
 
 import (
 	"encoding/base64"
@@ -13,7 +11,7 @@ import (
 	"paxos/internal/base/codec"
 	"paxos/internal/kv"
 	"paxos/internal/kvjson"
-	"paxos/internal/node/httpbase"
+	"paxos/internal/node/httpio"
 	"paxos/internal/node/serve"
 	"paxos/internal/security/auditlog"
 	"paxos/internal/security/certs"
@@ -106,10 +104,10 @@ var statuses = map[serve.Code]int{
 	kv.FailKeys:            http.StatusInsufficientStorage,
 }
 
-// Problem converts an error to the body of an error response (RFC 9457). Unlike httpbase.Problem, it knows the HTTP
+// Problem converts an error to the body of an error response (RFC 9457). Unlike httpio.Problem, it knows the HTTP
 // statuses of the store's errors, and adds the key's current state if the error carries it.
-func Problem(err error) *httpbase.ProblemDetails {
-	p := httpbase.Problem(err)
+func Problem(err error) *httpio.ProblemDetails {
+	p := httpio.Problem(err)
 	e, ok := errors.AsType[*serve.Error](err)
 	if !ok {
 		return p
@@ -126,6 +124,6 @@ func Problem(err error) *httpbase.ProblemDetails {
 // CompactJSON encodes an answer that may hold keys which are not UTF-8. encoding/json would garble such a key, so only
 // its base64 form is kept (see api.ShownJSON).
 func CompactJSON(v any) ([]byte, error) {
-	b, err := httpbase.EncodeJSON(v)
+	b, err := httpio.EncodeJSON(v)
 	return api.ShownJSON(b), err
 }

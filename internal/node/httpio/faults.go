@@ -1,4 +1,4 @@
-package httpbase
+package httpio
 
 import (
 	"fmt"

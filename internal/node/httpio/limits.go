@@ -1,6 +1,4 @@
-// Package httpbase has what all HTTP ports of a node share: limits, the statuses of errors, the guard against other
-// sites' pages, and the log of faults. It has no endpoint, and knows neither gin nor the store.
-package httpbase
+package httpio
 
 import (
 	"net"
@@ -12,6 +10,8 @@ const (
 	SmallRequestBytes = 64 << 10
 	// PartBytes is the maximum number of bytes written under one deadline.
 	PartBytes = 64 << 10
+	// MessageBytes bounds the body of a message, whether in JSON or binary.
+	MessageBytes = 8 << 20
 )
 
 // WriteInParts calls write with at most size bytes of b at a time, so that each part can have its own deadline.
