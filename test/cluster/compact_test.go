@@ -29,6 +29,8 @@ func TestCompactKeepCountsOnlyRevisionsThatExist(t *testing.T) {
 			c.wantOutput(fmt.Sprint("get k --revision ", oldest), exit.OK)
 			c.wantOutput(fmt.Sprint("get k --revision ", oldest-1), exit.NotFound, "compacted")
 		}
-		c.wantOutput("compact --keep 1000", exit.NotFound, "compacted already")
+		c.wantOutput("compact --keep 1000", exit.OK, "nothing to compact")
+		c.wantOutput("compact --keep 1", exit.OK, "nothing to compact")
+		c.wantOutput(fmt.Sprint("compact ", revisions[0]), exit.NotFound, "compacted already")
 	})
 }

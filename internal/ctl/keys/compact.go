@@ -19,9 +19,10 @@ func Compact(env *cli.Env) *cobra.Command {
 	cmd := &cobra.Command{
 		Use: "compact REVISION", Short: "Discards the history below a revision.",
 		Long: `Reads and watches of older revisions then fail. Current values stay. Exit code 3: the history was
-already compacted to that revision.
+already compacted to REVISION.
 
---keep counts only revisions that exist, not the numbers that an import from etcd has skipped.`,
+--keep counts only revisions that exist, not the numbers that an import from etcd has skipped. If the
+history is that short already, there is nothing to do, and the exit code is 0.`,
 		Example: "  paxosctl compact 120\n  paxosctl compact --keep 10000",
 	}
 	cmd.Flags().Uint64Var(&keep, "keep", 0, "keep this many revisions, instead of naming REVISION")
@@ -33,37 +34,52 @@ already compacted to that revision.
 		return cli.ExactArgs("REVISION")(cmd, args)
 	}
 	cmd.RunE = env.RunWithCluster(func(ctx context.Context, p *cli.Cluster, args []string) error {
-		var revision uint64
-		if len(args) == 1 {
-			var err error
-			if revision, err = paxos.ParseUint(args[0]); err != nil || revision == 0 {
-				return exit.Usagef("REVISION %q is not a positive number", args[0])
-			}
-		} else {
-			if keep == 0 {
-				return exit.Usagef("--keep 0: the minimum is --keep 1, because the last revision is always kept")
-			}
-			found, err := oldestToKeep(ctx, p, keep)
-			if err != nil {
-				return err
-			}
-			env.CancelSlowWarning()
-			if revision = uint64(found.Past); revision <= 1 {
-				env.Note("the store has at most %s: there is nothing to compact", human.Count(keep, "revision"))
-				return printCompacted(env, client.Compacted{Revision: found.Revision})
-			}
+		if len(args) == 0 {
+			return compactToLast(ctx, env, p, keep)
 		}
-		c, err := p.Compact(ctx, revision)
+		revision, err := paxos.ParseUint(args[0])
+		if err != nil || revision == 0 {
+			return exit.Usagef("REVISION %q is not a positive number", args[0])
+		}
+		err = compact(ctx, env, p, revision)
 		if errors.Is(err, client.ErrCompacted) {
 			return (&exit.Error{Code: exit.NotFound, Err: errors.New(cli.Sentence(err)),
 				Hint: "nothing is left to do: that history is gone, and its room is free or soon will be"}).Because(err)
-		} else if err != nil {
-			return env.WriteError(err)
 		}
-		env.RecordChange("the history below revision %d is forgotten", revision)
-		return printCompacted(env, c)
+		return err
 	})
 	return cmd
+}
+
+// compact discards the history below a revision, and prints the result.
+func compact(ctx context.Context, env *cli.Env, p *cli.Cluster, revision uint64) error {
+	c, err := p.Compact(ctx, revision)
+	if errors.Is(err, client.ErrCompacted) {
+		return err
+	} else if err != nil {
+		return env.WriteError(err)
+	}
+	env.RecordChange("the history below revision %d is forgotten", revision)
+	return printCompacted(env, c)
+}
+
+// compactToLast discards all but the last keep revisions. It succeeds if the history is that short already.
+func compactToLast(ctx context.Context, env *cli.Env, p *cli.Cluster, keep uint64) error {
+	if keep == 0 {
+		return exit.Usagef("--keep 0: the minimum is --keep 1, because the last revision is always kept")
+	}
+	found, err := oldestToKeep(ctx, p, keep)
+	if err != nil {
+		return err
+	}
+	env.CancelSlowWarning()
+	if found.Past > 1 {
+		if err := compact(ctx, env, p, uint64(found.Past)); !errors.Is(err, client.ErrCompacted) {
+			return err
+		}
+	}
+	env.Note("the store has at most %s: there is nothing to compact", human.Count(keep, "revision"))
+	return printCompacted(env, client.Compacted{Revision: found.Revision})
 }
 
 // oldestToKeep finds the oldest of the last keep revisions. Only the store knows which revisions it has skipped.
