@@ -201,6 +201,10 @@ func (r *csvReader) checkWhole() error {
 	if !r.has(numberColumn) {
 		return nil
 	}
+	if !r.has(encodingColumn) {
+		return newError(0, "export it again; if all values are plain text and no key had a lease, use --edited",
+			"the export has lost its column %s, which says how to read the values", encodingColumn)
+	}
 	if err := r.tally.check(); err != nil {
 		return err
 	}

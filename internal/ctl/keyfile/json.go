@@ -116,7 +116,9 @@ func (r *jsonReader) next() (Entry, error) {
 // end returns io.EOF if the file is complete and has no keys after the end of its list, and otherwise an *Error.
 func (r *jsonReader) end(line int) error {
 	if r.format == Etcd && !r.hasValue && r.lastLine > 0 {
-		return newError(r.lastLine, "write the file again without --keys-only", "no key has a value")
+		return newError(r.lastLine,
+			`write the file again without --keys-only; if all values are empty, add "value":"" to one key`,
+			"no key has a value")
 	}
 	if !r.objects.Inside {
 		return io.EOF

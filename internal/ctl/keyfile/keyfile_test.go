@@ -216,6 +216,17 @@ func TestAmbiguousInputIsRefusedWithItsLine(t *testing.T) {
 	}
 }
 
+func TestEtcdDumpOfEmptyValuesHasAWayOut(t *testing.T) {
+	const dump, field = `{"kvs":[{%s"key":"YQ==","create_revision":2},{"key":"Yg==","create_revision":3}]}`, `"value":""`
+	_, err := countKeys(fmt.Sprintf(dump, ""), false)
+	if fileErr, ok := errors.AsType[*Error](err); !ok || !strings.Contains(fileErr.Hint, field) {
+		t.Errorf("got %#v, want a hint at %s", err, field)
+	}
+	if n, err := countKeys(fmt.Sprintf(dump, field+","), false); n != 2 || err != nil {
+		t.Errorf("with %s: got %d keys, %v; want 2", field, n, err)
+	}
+}
+
 func TestExportOfNoKeysIsNotZeroBytes(t *testing.T) {
 	for _, format := range formats {
 		file := encodeEntries(t, format, nil)

@@ -27,11 +27,11 @@ type Reader struct {
 // entryReader reads one format.
 type entryReader interface {
 	next() (Entry, error)
-	// checkWhole returns an *Error if the file is an export that has lost or gained keys. Call it after the last key.
+	// checkWhole returns an *Error if the file is an export that is not as it was written. Call it at the end.
 	checkWhole() error
 }
 
-// editedHint is the way out of every error of checkWhole.
+// editedHint is the way out for an export that has lost or gained keys.
 const editedHint = "copy or export it again; if you have removed or added keys on purpose, use --edited"
 
 // NewReader begins to read a file in the given format; "" detects the format from the content. An *Error says what is

@@ -109,6 +109,7 @@ func TestExportWithOtherKeysNeedsEdited(t *testing.T) {
 		{join(rows[:3], rows[4:5], rows[4:]), 12, "some rows of the export are repeated"},
 		{join(rows[:2], added, rows[2:]), 13, "line 3: the row is not from the export"},
 		{join(rows[:2], added, rows[3:]), 12, "line 3: the row is not from the export"},
+		{"key,value,export_row\ncode,\"\"\"007\"\"\",row 1 of 1\n", 1, "lost its column encoding"},
 		{strings.Join(lines[:11], ""), 11, "cut off"},
 		{strings.Join(lines[1:], ""), 11, "lost its beginning"},
 	} {

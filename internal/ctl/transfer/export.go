@@ -63,10 +63,11 @@ quotation marks is a JSON string. The quotation marks keep spreadsheets from alt
 007, dates and formulas. The encoding base64 means that the value is in base64, and base64-both that
 the key is too. Excel cuts cells at 32,767 characters.
 
-An export shows whether it is whole, so that import refuses one that is cut off. In JSON Lines, the
-first line has "first":true and the last "last":true. In CSV, a fourth column, export_row, numbers
-the rows, and the last row has their total. You may sort the rows and change values. After you remove
-or add rows, import needs --edited.
+Import refuses an export that is cut off. In CSV, a fourth column, export_row, numbers the rows, and
+the last row has their total. You may sort the rows and change values. After you remove or add rows,
+or remove the column encoding, import needs --edited. JSON Lines marks only its first line, with
+"first":true, and its last, with "last":true. So import does not notice that other lines are missing,
+or that a reordered file was cut.
 
 A leased key has "leased":true, or leased in its encoding, and import leaves it out. Keys below
 values/, locks/ and elections/ are left out unless --prefix names them.`,
