@@ -131,3 +131,16 @@ func (c *driver) newAgeKey() (encryption, identity string) {
 	c.must(err)
 	return " --encrypt-to " + key.Recipient().String(), " --identity " + c.tempFile(key.String())
 }
+
+func TestFollowerSaysWhatItWaitsForBeforeAGap(t *testing.T) {
+	withBucket(t, func(c *driver, _ *mockbucket.Store, location string) {
+		c.wantBackupExit(location+" --follow", exit.OK)
+		c.putNumbered(0, 2)
+		c.cluster.Hosts[0].Stop()
+		c.cluster.Hosts[0].Start()
+		c.cluster.AwaitReady()
+		wantText(c.t, c.startBackup(location+" --follow")(2*time.Second).Err, "waiting up to 5s for a learner",
+			"until it prints a new base")
+		wantText(c.t, c.startBackup(location+" --follow")(7*time.Second).Out, "a base of")
+	})
+}

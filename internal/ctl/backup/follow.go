@@ -128,7 +128,7 @@ func (f *followCmd) reportOutcome(outcome error) error {
 	var hint string
 	switch {
 	case errors.Is(outcome, archive.ErrTruncated):
-		hint = "start the follower again: it continues with a new base, after a gap"
+		hint = "start the follower again, and let it run until it prints a new base; the archive then has a gap"
 	case errors.Is(outcome, archive.ErrUnstored), errors.Is(outcome, archive.ErrUnconfirmed):
 		hint = "start the follower again while the cluster runs: it stores what is missing"
 	default:

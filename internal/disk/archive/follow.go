@@ -256,6 +256,10 @@ func (s *followRun) readLog(ctx context.Context, t *segmenter) error {
 			failingSince = time.Time{}
 		case failingSince.IsZero():
 			failingSince = time.Now()
+			if errors.Is(err, ErrTruncated) && !isStopping {
+				s.Note("waiting up to %v for a learner that has the next writes; otherwise a new base follows",
+					giveUpAfter)
+			}
 		case isStopping && errors.Is(err, ErrTruncated):
 			return err
 		case isStopping, time.Since(failingSince) < giveUpAfter:
