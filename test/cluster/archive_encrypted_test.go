@@ -90,6 +90,51 @@ func TestEncryptedPlaceStopsARunningWriterInClear(t *testing.T) {
 	}
 }
 
+func TestEncryptedPlaceStopsAWriterThatBeganAnew(t *testing.T) {
+	for _, running := range []string{"periodic", "follower"} {
+		t.Run(running, func(t *testing.T) {
+			withBucket(t, func(c *driver, store *mockbucket.Store, location string) {
+				encryption, _ := c.newAgeKey()
+				c.wantBackupExit(location+encryption, exit.OK)
+				stopAfter := c.startBackup(location + backupWriters[running] + " --anew")
+				c.putOnePerSegment(0, 2)
+				c.wantBackupExit(location+encryption, exit.OK)
+				c.mustCtl("put password s3cret")
+				if got := stopAfter(5 * time.Second); got.Code != exit.Usage {
+					c.t.Error(got)
+				}
+				c.wantNotInClear(store, "s3cret")
+			})
+		})
+	}
+}
+
+func TestEncryptedArchiveNeedsNoKeyOnceItIsInClearAgain(t *testing.T) {
+	withBucket(t, func(c *driver, store *mockbucket.Store, location string) {
+		encryption, _ := c.newAgeKey()
+		follow := func(flags string, from int) {
+			stop := c.startBackupFollower(location + " --every 1s" + flags)
+			c.putOnePerSegment(from, from+2)
+			stop()
+		}
+		follow("", 0)
+		for _, from := range []int{2, 8} { // the second time, the encrypted files continue without a base
+			follow(encryption, from)
+			c.wantOutput("restore --prefix k --dry-run "+location, exit.Usage, ".log: it is encrypted")
+			c.wantBackupExit(location+" --anew", exit.OK)
+			follow("", from+2)
+			c.wantRestoredKeys(from+4, location)
+			c.mustCtl("backup verify " + location)
+
+			bases := len(c.archiveObjects(store, true))
+			follow("", from+4)
+			if got := len(c.archiveObjects(store, true)); got != bases {
+				c.t.Errorf("a further start in clear leaves %d bases, want %d", got, bases)
+			}
+		}
+	})
+}
+
 // In a large place the follower does not list the files before each segment.
 func TestEncryptedPlaceStopsTheFollowerOfALargeArchive(t *testing.T) {
 	withBucket(t, func(c *driver, _ *mockbucket.Store, location string) {

@@ -3,6 +3,7 @@ package backup
 import (
 	"context"
 	"errors"
+	"fmt"
 	"slices"
 	"sync"
 
@@ -36,6 +37,9 @@ func isSourceFault(err error) bool {
 func (l *loader) recordDamage(ctx context.Context, a *openPlace, f *archive.File, result error) error {
 	lacksKey := errors.Is(result, backups.ErrEncrypted)
 	if lacksKey && len(a.Identities) == 0 {
+		if !f.IsBase { // the error of a base has its name
+			return fmt.Errorf("%s: %w", sourceName(a.Place.Address(f.Name())), result)
+		}
 		return result
 	}
 	damage, err := a.RecordReadResult(ctx, f, result)

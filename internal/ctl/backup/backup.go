@@ -61,7 +61,7 @@ read it.`,
 	cmd.Flags().StringArrayVar(&b.encryptTo, "encrypt-to", nil,
 		"encrypt to this public key of age, or to those in this file; may be repeated")
 	cmd.Flags().BoolVar(&b.anew, "anew", false,
-		"write a full backup now, and allow it in clear where the latest backups are encrypted")
+		"begin with a full backup, even in clear after encrypted ones; a new encrypted file still stops the command")
 	cmd.Flags().BoolVar(&b.stale, "stale", false,
 		"copy the most advanced learner's state, even without a quorum; recent writes may be missing")
 	env.StoreFlags(cmd, "time limit (default: none)")

@@ -50,8 +50,9 @@ func showBackup(pr *cli.Printer) *cobra.Command {
 		Short: "Shows the contents of a backup, or from when to when an archive can restore.",
 		Args:  sourceArgs,
 		Long: `Of a backup, it checks all checksums and needs little memory. Of an archive, it lists the periods
-and the gaps; with --until or --revision it shows that state. The exit codes are those of verify,
-and 1 if an archive can restore nothing.`,
+and the gaps; with --until or --revision it shows that state. For the list, it reads only the names
+of the files, the ends of each base, and the last segment of each period. Only verify reads everything,
+and finds damage elsewhere. The exit codes are those of verify, and 1 if an archive can restore nothing.`,
 		Example: "  paxosctl backup show paxos.backup\n  paxosctl backup show paxos.backup -o json | jq -r .revision",
 	}
 	pr.OutputFlag(cmd)

@@ -27,7 +27,7 @@ type Destination struct {
 	backups.Place
 	// Recipients are the keys to which the writer encrypts, if any.
 	Recipients []age.Recipient
-	isExempt   bool // the writer encrypts, or the user has overridden the rule
+	anew       bool // the user accepts the encrypted files that are there at the start
 
 	// encrypts maps a Timeline to whether it is encrypted, which never changes.
 	encrypts sync.Map
@@ -35,20 +35,21 @@ type Destination struct {
 	admitted sync.Map
 }
 
-// OpenDestination opens the place at an address for writing. With anew, Admit refuses nothing. It sends no request.
+// OpenDestination opens the place at an address for writing. It sends no request.
 func OpenDestination(address string, s3 backups.S3, recipients []age.Recipient, anew bool) (*Destination, error) {
 	place, err := backups.At(address, s3)
-	return &Destination{Place: place, Recipients: recipients, isExempt: anew || len(recipients) > 0}, err
+	return &Destination{Place: place, Recipients: recipients, anew: anew}, err
 }
 
 // Admit returns ErrWasEncrypted if the writer must not store a cluster's values. It lists the place, so call it before
 // each large file, and again before that file is committed.
 //
 // The first call refuses a writer in clear if the cluster's newest file is encrypted. It also does so if the newest
-// full backup is, because a follower in clear may have stored more segments before it noticed the other writer. Later
-// calls refuse it if any encrypted file has appeared since, whatever the clocks say.
+// full backup is, because a follower in clear may have stored more segments before it noticed the other writer. With
+// anew, the first call refuses nothing. Later calls refuse the writer if any encrypted file has appeared since,
+// whatever the clocks say.
 func (d *Destination) Admit(ctx context.Context, cluster paxos.ClusterID) error {
-	if d.isExempt {
+	if len(d.Recipients) > 0 {
 		return nil
 	}
 	_, err := d.list(ctx, cluster)
@@ -67,7 +68,7 @@ func (d *Destination) list(ctx context.Context, cluster paxos.ClusterID) (Catalo
 // admit is like list, for a caller that has listed the place.
 func (d *Destination) admit(ctx context.Context, cluster paxos.ClusterID, entries []backups.Entry) (Catalog, error) {
 	catalog := CatalogOf(entries).Of(cluster)
-	if d.isExempt {
+	if len(d.Recipients) > 0 {
 		return catalog, nil
 	}
 	encrypted, plain, err := d.usageOf(ctx, cluster, catalog, backups.ParseBackups(entries))
@@ -75,12 +76,23 @@ func (d *Destination) admit(ctx context.Context, cluster paxos.ClusterID, entrie
 		return nil, err
 	}
 	before, isAdmitted := d.admitted.Load(cluster)
-	if isAdmitted && encrypted.hasGrownSince(before.(*usage)) || !isAdmitted && encrypted.isNewerThan(plain) {
+	if isAdmitted && encrypted.hasGrownSince(before.(*usage)) ||
+		!isAdmitted && !d.anew && encrypted.isNewerThan(plain) {
 		return nil, fmt.Errorf("the cluster's latest backups in %s are encrypted, and %w", d.Address(""),
 			ErrWasEncrypted)
 	}
 	d.admitted.LoadOrStore(cluster, encrypted)
 	return catalog, nil
+}
+
+// needsBaseInClear reports whether the writer is in clear, and an encrypted file of the archive is newer than every
+// base in clear. A restore may then choose that file, and ask for a key.
+func (d *Destination) needsBaseInClear(ctx context.Context, cluster paxos.ClusterID, catalog Catalog) (bool, error) {
+	if len(d.Recipients) > 0 {
+		return false, nil
+	}
+	encrypted, plain, err := d.usageOf(ctx, cluster, catalog, nil)
+	return err == nil && encrypted.newestFile.After(plain.newestFullBackup), err
 }
 
 // usage sums up a cluster's encrypted files, or its files in clear.

@@ -29,6 +29,11 @@ func (s *followRun) resume(ctx context.Context) (*segmenter, error) {
 	if err != nil {
 		return nil, err
 	}
+	needsBase, err := s.Place.needsBaseInClear(ctx, end.Cluster, catalog)
+	if err != nil {
+		return nil, err
+	}
+	s.Anew = s.Anew || needsBase
 	last, hasForked, err := s.findLast(ctx, catalog, end)
 	if err != nil {
 		return nil, err

@@ -60,7 +60,7 @@ func (s *followRun) storeSegment(ctx context.Context, segment *Segment) error {
 	return backups.Put(ctx, s.Place, segment.Name(), content)
 }
 
-// baseLoop writes a base whenever one is due, and once at the start if the user has asked for that (Anew).
+// baseLoop writes a base whenever one is due, and once at the start if Anew is set.
 func (s *followRun) baseLoop(ctx context.Context) {
 	for ; ctx.Err() == nil; sleep.For(ctx, pollEvery) {
 		if (s.Anew || s.progress.needsBase()) &&
