@@ -55,7 +55,7 @@ func Import(env *cli.Env) *cobra.Command {
 	f.format.add(env, cmd, "jsonl, csv, etcd or consul (default: detected)", "etcd", "consul")
 	cmd.Flags().StringVar(&f.prefix, "prefix", "", "only keys that begin with this")
 	cmd.Flags().StringVar(&f.toPrefix, "to-prefix", "", "replace --prefix with this")
-	cmd.Flags().BoolVar(&f.edited, "edited", false, "accept an export to which you have added rows, or that lacks some")
+	cmd.Flags().BoolVar(&f.edited, "edited", false, "accept an export whose rows or columns you have changed")
 	cmd.Flags().BoolVar(&f.withLeased, "leased", false, "also write the leased keys of a file, which then never expire")
 	cmd.Flags().BoolVar(&f.noRaise, "no-raise", false, "keep the store's revision: only if no program has etcd's")
 	env.StoreFlags(cmd, "time limit of each request (default 1m)")
