@@ -67,17 +67,19 @@ part_searches() {
 
 # The packages with most goroutines, and whole clusters that cover all front ends and replica.
 race_clusters='FrontEndsShare|ClientResumes|CounterUnderKills'
+race_rest='NDJSON|Stream|Window|Loop|Load|RefusedOneByOne' # the handlers that start goroutines
 part race 1700
 part_race() {
   local concurrent
   concurrent=$(packages '\./(client|gossip|internal/(base/(budget|network)|node(/transport)?|wire/calls|'\
-'store(/flat|/learners|/logins|/catalog)?|security/(tlsnet|auditlog)|frontend/rest/(reads|writes)))')
+'store(/flat|/learners|/logins|/catalog)?|security/(tlsnet|auditlog)))')
   prepare_race
-  compile -race $concurrent
+  compile -race $concurrent ./internal/frontend/rest
   compile -race -tags $full ./test/cluster
   tests -race -cpu 1 -tags $full -run "$race_clusters" ./test/cluster &
   local in_clusters=$! status=0
   tests -race -cpu 1 -skip 'Walk|TakenForAClone|ACrashAtAny|CrashDuring(Save|Transfer)' $concurrent || status=1
+  tests -race -cpu 1 -run "$race_rest" ./internal/frontend/rest || status=1
   wait "$in_clusters" && return "$status"
 }
 

@@ -13,7 +13,7 @@ import (
 	"time"
 
 	"paxos/client/api"
-	"paxos/internal/frontend/rest/reads"
+	"paxos/internal/frontend/rest"
 	"paxos/internal/kv"
 	"paxos/internal/security/certs"
 	"paxos/internal/store"
@@ -88,7 +88,7 @@ func (c *copier) fetchCopy(address string, h kv.Head) (string, error) {
 	ctx, cancel := context.WithTimeout(c.node.Life, copyTimeout+time.Duration(h.Size)*time.Second/copyRate)
 	defer cancel()
 	request, err := http.NewRequestWithContext(ctx, http.MethodPost, "http://"+address+"/repair",
-		bytes.NewReader(reads.EncodeRepair(h)))
+		bytes.NewReader(rest.EncodeRepair(h)))
 	if err != nil {
 		return "", err
 	}

@@ -1,7 +1,7 @@
 // Package jsonlines splits a text into JSON objects. The objects may be one per line, in an array, or spread over
 // several lines. It limits the size of an object, and reports its line number.
 //
-// It does not decode the objects. It splits the commands of a request (internal/frontend/rest/writes) and the keys of a
+// It does not decode the objects. It splits the commands of a request (internal/frontend/rest) and the keys of a
 // file (internal/ctl/keyfile).
 package jsonlines
 

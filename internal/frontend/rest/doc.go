@@ -1,6 +1,7 @@
 // Package rest adds the store's REST API and its web page to the routes that every node has (package routes). routes.go
 // lists them by role.
 //
-// The handlers are in its packages: writes at a client service, reads at a learner and at a client service, and relay
-// for the few reads that only a learner can answer. They parse requests with storeio, and work through internal/store.
+// The handlers only parse requests and format answers; internal/store checks and executes them. A storeWriter has the
+// writes of a client service, and a stateReader the reads of a learner. A keyReader reads keys by queries, and so
+// serves at both. A relay passes the other reads of a client service on to a learner.
 package rest

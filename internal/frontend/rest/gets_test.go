@@ -16,7 +16,6 @@ import (
 	"github.com/google/go-cmp/cmp/cmpopts"
 
 	"paxos/client"
-	"paxos/internal/frontend/rest/reads"
 	"paxos/internal/wire"
 	"paxos/test/support/testutil"
 )
@@ -50,7 +49,7 @@ func TestGetOnAStreamEqualsGetByRequest(t *testing.T) {
 	keys := []string{"leased", "missing", fmt.Sprintf("values/%020d/%010d", sent.Slot, sent.Position),
 		strings.Repeat("k", 5000)}
 	for key, value := range map[string]string{"text": "olá", "empty": "", "\xff//..": "\x00\xff",
-		"large": strings.Repeat("x", reads.StreamedValueBytes+1)} {
+		"large": strings.Repeat("x", StreamedValueBytes+1)} {
 		_, err := requests.Put(t.Context(), key, value)
 		testutil.Must(t, err)
 		keys = append(keys, key)

@@ -24,8 +24,8 @@ import (
 // gets its own answer, of one of three kinds: "written" for a write of a key, "sent" for a value that is appended to
 // the store's log of values, or the type of its error (a problem).
 
-// commandAnswer is the answer to one command of a list or an NDJSON request.
-type commandAnswer struct {
+// receivedAnswer is the answer to one command of a list or an NDJSON request.
+type receivedAnswer struct {
 	Sent    *client.Sent    `json:"sent"`
 	Written *client.Written `json:"written"`
 	Problem *client.Problem `json:"problem"`
@@ -33,7 +33,7 @@ type commandAnswer struct {
 }
 
 // kind returns the kind of the answer, or the type of its problem.
-func (a commandAnswer) kind() string {
+func (a receivedAnswer) kind() string {
 	switch {
 	case a.Problem != nil && a.Sent == nil && a.Written == nil:
 		return strings.TrimPrefix(a.Problem.Type, "urn:paxos:")
@@ -46,10 +46,10 @@ func (a commandAnswer) kind() string {
 }
 
 // parseAnswers returns the answers to a list of commands, and their kinds, each followed by a space.
-func parseAnswers(t testing.TB, b []byte) (list []commandAnswer, names string) {
+func parseAnswers(t testing.TB, b []byte) (list []receivedAnswer, names string) {
 	t.Helper()
 	var all struct {
-		Answers []commandAnswer `json:"answers"`
+		Answers []receivedAnswer `json:"answers"`
 	}
 	testutil.Must(t, paxos.StrictJSON(b, &all))
 	for _, a := range all.Answers {
@@ -189,17 +189,17 @@ func (s *ndjsonStream) send(text string) {
 }
 
 // readAnswer reads an answer, and returns its kind.
-func (s *ndjsonStream) readAnswer() (commandAnswer, string) {
+func (s *ndjsonStream) readAnswer() (receivedAnswer, string) {
 	s.t.Helper()
 	if !s.lines.Scan() {
-		return commandAnswer{}, "end"
+		return receivedAnswer{}, "end"
 	}
-	var a commandAnswer
+	var a receivedAnswer
 	testutil.Must(s.t, paxos.StrictJSON(s.lines.Bytes(), &a))
 	return a, a.kind()
 }
 
-func (s *ndjsonStream) want(kind string) commandAnswer {
+func (s *ndjsonStream) want(kind string) receivedAnswer {
 	s.t.Helper()
 	a, got := s.readAnswer()
 	if got != kind {

@@ -32,7 +32,7 @@ func (w *testCluster) export(t *testing.T, path string) (lines []string) {
 }
 
 // postLines posts a body whose length is known, and returns the answers' kinds.
-func (w *testCluster) postLines(t *testing.T, path, body string, headers ...string) (list []commandAnswer,
+func (w *testCluster) postLines(t *testing.T, path, body string, headers ...string) (list []receivedAnswer,
 	kinds string) {
 	t.Helper()
 	r, b := w.client.call(t, http.MethodPost, path, []byte(body), headers...)
@@ -40,7 +40,7 @@ func (w *testCluster) postLines(t *testing.T, path, body string, headers ...stri
 		t.Fatalf("%s of %.200q: %d %s", path, body, r.StatusCode, b)
 	}
 	for lines := bufio.NewScanner(bytes.NewReader(b)); lines.Scan(); {
-		var a commandAnswer
+		var a receivedAnswer
 		testutil.Must(t, paxos.StrictJSON(lines.Bytes(), &a))
 		list, kinds = append(list, a), kinds+a.kind()+" "
 	}

@@ -6,8 +6,6 @@ import (
 
 	"github.com/gin-gonic/gin"
 
-	"paxos/internal/frontend/rest/relay"
-	"paxos/internal/frontend/rest/writes"
 	"paxos/internal/kv"
 	"paxos/internal/node/httpio"
 	"paxos/internal/node/routes"
@@ -71,7 +69,7 @@ func pageRoutes(g routes.Groups, p *page.Server) {
 }
 
 // storeRoutes adds the routes that a client service has for users.
-func storeRoutes(g routes.Groups, w *writes.Server, reads *relay.Relay, getResponses httpio.Handler) {
+func storeRoutes(g routes.Groups, w *storeWriter, reads *relay, getResponses httpio.Handler) {
 	readRoutes(g, reads)
 	g.User.POST("/send", w.PostSend, "timeout", "wait")
 	g.User.GET("/get-responses", getResponses, "limit")
@@ -116,8 +114,8 @@ func storeRoutes(g routes.Groups, w *writes.Server, reads *relay.Relay, getRespo
 	g.User.DELETE("/auth/roles/:name/permissions", w.RevokePermission, "key", "end", "prefix", "timeout")
 }
 
-// stateReader has the handlers that read the store. A learner answers from its state; a client service asks a learner.
-type stateReader interface {
+// readHandlers has the handlers that read the store. A learner answers from its state; a client service asks a learner.
+type readHandlers interface {
 	GetKV(*gin.Context) error
 	GetChanges(*gin.Context) error
 	GetRevision(*gin.Context) error
@@ -137,7 +135,7 @@ type stateReader interface {
 }
 
 // readRoutes adds the routes that learners and client services share.
-func readRoutes(g routes.Groups, h stateReader) {
+func readRoutes(g routes.Groups, h readHandlers) {
 	queueParameters := append([]string{"token"}, storeio.ReadParameters...)
 	g.User.GET("/kv", h.GetKV, append([]string{"start"}, storeio.RangeParameters...)...)
 	g.User.GET("/kv/*key", h.GetKV, storeio.RangeParameters...)

@@ -9,11 +9,7 @@ import (
 
 	"paxos/client/api"
 	"paxos/internal/cluster/local"
-	"paxos/internal/frontend/rest/reads"
-	"paxos/internal/frontend/rest/relay"
-	"paxos/internal/frontend/rest/services"
 	"paxos/internal/frontend/rest/streams"
-	"paxos/internal/frontend/rest/writes"
 	"paxos/internal/kv"
 	"paxos/internal/node/httpio"
 	"paxos/internal/node/routes"
@@ -50,13 +46,13 @@ type Server struct {
 	links   routes.Links
 	parts   Parts
 	streams *streams.Server
-	reads   *reads.Server // of a learner
+	reads   *stateReader // of a learner
 
 	// Of a client service:
-	writes   *writes.Server
-	relay    *relay.Relay
+	writes   *storeWriter
+	relay    *relay
 	page     *page.Server
-	services *services.Server
+	services *serviceHandlers
 }
 
 // New returns the store's front end for one node.
@@ -65,15 +61,15 @@ func New(e *httpio.Endpoint, role routes.Role, links routes.Links, p Parts) *Ser
 		Endpoint: &storeio.Endpoint{Endpoint: e, Node: p.Shared, Logins: p.Logins}}
 	switch s.Settings.Role {
 	case paxos.LearnerRole:
-		s.reads = reads.New(s.Endpoint, p.Reader)
+		s.reads = newStateReader(s.Endpoint, p.Reader)
 		s.streams = s.reads.Streams()
 	case paxos.ClientRole:
-		keys := &reads.Keys{Endpoint: s.Endpoint, Feed: p.Catalog.Store, Watches: p.Learners.Watches}
-		s.relay = &relay.Relay{Keys: keys, Learners: p.Learners}
-		s.writes = writes.New(s.Endpoint, p.Store)
+		keys := &keyReader{Endpoint: s.Endpoint, Feed: p.Catalog.Store, Watches: p.Learners.Watches}
+		s.relay = &relay{keyReader: keys, Learners: p.Learners}
+		s.writes = newStoreWriter(s.Endpoint, p.Store)
 		s.streams = s.writes.Streams()
 		s.streams.HandleReads = keys.StreamedGets(p.Learners)
-		s.services = &services.Server{Endpoint: s.Endpoint, Catalog: p.Catalog}
+		s.services = &serviceHandlers{Endpoint: s.Endpoint, Catalog: p.Catalog}
 		s.page = page.New(s.Endpoint, page.Cluster{Gossip: links.Gossip, Hub: links.Hub, Faults: p.LocalFaults})
 	}
 	return s
@@ -110,7 +106,7 @@ func (s *Server) Guards(class routes.Class) (before, after []gin.HandlerFunc) {
 // identifyUser is middleware that identifies the caller. A stream of reads at a learner has no single caller, because
 // each read carries its own token. Such a stream is for client services, which record the reads in their audit logs.
 func (s *Server) identifyUser(c *gin.Context) {
-	if s.reads != nil && reads.RequestsStream(c) {
+	if s.reads != nil && RequestsStream(c) {
 		routes.PeersOnly(s.Endpoint.Endpoint)(c)
 		return
 	}
@@ -126,7 +122,7 @@ func (s *Server) identifyUser(c *gin.Context) {
 // ReadValue implements routes.Frontend. It parses a request to append a value to the store's append-only log of values,
 // and returns the idempotency key and the command.
 func (s *Server) ReadValue(c *gin.Context, body []byte) (key string, command []byte, err error) {
-	request, err := writes.ReadSend(s.Endpoint, storeio.KeyHeader(c), body)
+	request, err := ReadSend(s.Endpoint, storeio.KeyHeader(c), body)
 	if err != nil {
 		return "", nil, err
 	}

@@ -9,8 +9,6 @@ import (
 	"github.com/gin-gonic/gin"
 
 	"paxos/gossip"
-	"paxos/internal/frontend/rest/relay"
-	"paxos/internal/frontend/rest/writes"
 	"paxos/internal/node/httpio"
 	"paxos/internal/node/routes"
 	"paxos/paxos"
@@ -33,7 +31,7 @@ var storeRouter = sync.OnceValue(func() (r *routes.Router) {
 	httpio.WithReleaseMode(func() {
 		r = routes.NewRouter(nil)
 		g := routes.Groups{Login: r.Group(routes.Login), User: r.Group(routes.User)}
-		storeRoutes(g, &writes.Server{}, &relay.Relay{}, nil)
+		storeRoutes(g, &storeWriter{}, &relay{}, nil)
 	})
 	return r
 })

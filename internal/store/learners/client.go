@@ -2,7 +2,7 @@
 // (choice.go): a read changes nothing, so it is safe to repeat.
 //
 // Every read of keys is a query.Query (query.go). Logins, waits for a lock and the other reads that have no query use
-// the learner's REST routes (routes.go). internal/frontend/rest/reads answers both at the learner.
+// the learner's REST routes (routes.go). internal/frontend/rest answers both at the learner.
 package learners
 
 import (
