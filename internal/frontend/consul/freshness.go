@@ -61,7 +61,7 @@ func (r *request) cacheControl() (flat.Freshness, error) {
 // readRanges reads ranges from one state of the store, and records that state's age in the request.
 func (s *Server) readRanges(ctx context.Context, r *request, fresh flat.Freshness,
 	ranges []kv.Op) (query.Answer, error) {
-	q := &query.Query{Kind: query.Read, Txn: kv.Flat{Txn: kv.Txn{Then: ranges}}, Name: r.separator}
+	q := &query.Query{Kind: query.Read, Txn: kv.Flat{Txn: kv.Txn{Then: ranges}}, Separator: r.separator}
 	a, err := s.Store.Ask(ctx, r.caller, fresh, q)
 	r.age = flat.AgeOf(&a)
 	return a, err

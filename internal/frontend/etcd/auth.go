@@ -61,7 +61,8 @@ func (s *authService) AuthStatus(ctx context.Context, _ *pb.AuthStatusRequest) (
 		return &pb.AuthStatusResponse{Header: s.header(s.store.Revision()), Enabled: true}, nil
 	}
 	// etcd counts from 1.
-	return &pb.AuthStatusResponse{Header: s.header(a.Revision), Enabled: a.UsersEnabled, AuthRevision: a.Users + 1}, err
+	return &pb.AuthStatusResponse{Header: s.header(a.Revision), Enabled: a.UsersEnabled,
+		AuthRevision: a.UsersRevision + 1}, err
 }
 
 func (s *authService) AuthEnable(ctx context.Context, _ *pb.AuthEnableRequest) (*pb.AuthEnableResponse, error) {

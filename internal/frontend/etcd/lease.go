@@ -137,7 +137,7 @@ func (s *leaseService) renew(stream pb.Lease_LeaseKeepAliveServer, ids []kv.Leas
 func (s *leaseService) LeaseTimeToLive(ctx context.Context,
 	r *pb.LeaseTimeToLiveRequest) (*pb.LeaseTimeToLiveResponse, error) {
 	a, err := s.askLearner(ctx, flat.Linearizable,
-		&query.Query{Kind: query.Lease, Lease: kv.LeaseID(r.ID), Keys: r.Keys})
+		&query.Query{Kind: query.Lease, Lease: kv.LeaseID(r.ID), LeaseKeys: r.Keys})
 	if err != nil {
 		return nil, err
 	}

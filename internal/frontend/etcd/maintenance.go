@@ -54,8 +54,7 @@ func (s *maintenanceService) Status(ctx context.Context, _ *pb.StatusRequest) (*
 	if err != nil {
 		return nil, err
 	}
-	// For this query, a.Number is the state's size in bytes.
-	header, size := s.header(a.Revision), int64(max(a.Number, minReportedSize))
+	header, size := s.header(a.Revision), int64(max(a.StateBytes, minReportedSize))
 	limits := s.recentLimits(ctx, a.Applied)
 	used, quota := limits.Tightest()
 	if limits.DiskBytes > 0 {
@@ -144,7 +143,7 @@ func (s *maintenanceService) HashKV(ctx context.Context, r *pb.HashKVRequest) (*
 	}
 	return &pb.HashKVResponse{
 		Header:          s.header(a.Revision),
-		Hash:            uint32(a.Number),
+		Hash:            uint32(a.Checksum),
 		HashRevision:    int64(cmp.Or(revisionOf(r.Revision), a.Revision)),
 		CompactRevision: cmp.Or(int64(a.Compacted), -1),
 	}, nil

@@ -127,7 +127,8 @@ func TestStreamRefersUnsupportedReadsToHTTP(t *testing.T) {
 	}
 	c.send(t, staleRead(8, "k"))
 	a := c.readAnswer(t)
-	if got, err := query.ReadAnswer(a.Body); err != nil || a.ID != 8 || len(got.Responses[0].KVs) != 0 {
+	got, err := query.ReadAnswer(query.Read, a.Body)
+	if err != nil || a.ID != 8 || len(got.Responses[0].KVs) != 0 {
 		t.Errorf("answer = %+v, %v; want one without a key", a, err)
 	}
 }

@@ -24,7 +24,7 @@ func (r *relay) GetLease(c *gin.Context) error {
 		return err
 	}
 	return r.queryOrForward(c, func(ctx context.Context, read store.Read) error {
-		a, err := r.Learners.Query(ctx, read, &query.Query{Kind: query.Lease, Lease: id, Keys: true})
+		a, err := r.Learners.Query(ctx, read, &query.Query{Kind: query.Lease, Lease: id, LeaseKeys: true})
 		if err != nil {
 			return err
 		}

@@ -36,7 +36,7 @@ func (s *Store) FindExport(ctx context.Context, by store.Caller) (_ store.Source
 	})
 	// Without a quorum, take the best state that is left, unless no key and no user has ever been changed in it.
 	if e, ok := errors.AsType[*serve.Error](err); ok && isTemporary(e) {
-		if a, err = s.askMostAdvanced(ctx, by, q); err == nil && a.Revision == 1 && a.Users == 0 {
+		if a, err = s.askMostAdvanced(ctx, by, q); err == nil && a.Revision == 1 && a.UsersRevision == 0 {
 			err = ErrNoState
 		}
 	}

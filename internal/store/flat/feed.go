@@ -110,7 +110,7 @@ func (s *Store) joinFeed(by store.Caller, after *query.Answer) *feed {
 			caller:        by,
 			reserved:      budget.Hold{Account: s.node.Budget.Open, Caller: by.Name()},
 			revision:      after.Revision,
-			usersRevision: after.Users,
+			usersRevision: after.UsersRevision,
 			onDisk:        after.OnDisk,
 			firstRecent:   after.Revision + 1,
 			keys:          map[kv.Span]*watcherGroup{},
@@ -201,7 +201,7 @@ func (f *feed) poll(limit time.Duration) (query.Answer, *query.Wanted, error) {
 	defer cancel()
 	for {
 		f.mu.Lock()
-		q := &query.Query{Kind: query.Feed, Revision: f.revision + 1, Users: f.usersRevision, Prev: true}
+		q := &query.Query{Kind: query.Feed, Revision: f.revision + 1, UsersRevision: f.usersRevision, Prev: true}
 		options.by, q.Wanted = f.caller, f.currentWanted()
 		f.mu.Unlock()
 		a, err := f.store.askUnshared(ctx, options, q)
@@ -239,9 +239,9 @@ func (f *feed) applyAnswer(a *query.Answer, wanted *query.Wanted) {
 	defer f.mu.Unlock()
 	switch {
 	// After a gap in the events or a change of rights, each watcher must read the history, under its current rights.
-	case a.Gap || a.Users != f.usersRevision:
+	case a.Gap || a.UsersRevision != f.usersRevision:
 		f.queueAll()
-		f.usersRevision, f.firstRecent, f.recent, f.bytes = a.Users, a.Next, nil, 0
+		f.usersRevision, f.firstRecent, f.recent, f.bytes = a.UsersRevision, a.Next, nil, 0
 		f.reserved.Release()
 	case len(keys) > 0:
 		f.addBatch(batch{a.Events, a.Next - 1, query.EventsSize(a.Events) + eventOverhead*len(a.Events), wanted})

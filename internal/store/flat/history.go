@@ -37,7 +37,7 @@ func (s *WatchSet) readHistory(ctx context.Context, by store.Caller, w *Watcher)
 	} else if err != nil {
 		return Delivery{}, cmp.Or(s.feed.err, err)
 	}
-	w.next, w.deliveredInRevision, w.usersRevision, w.lacksValues = a.Next, a.Position, a.Users, false
+	w.next, w.deliveredInRevision, w.usersRevision, w.lacksValues = a.Next, a.Position, a.UsersRevision, false
 	more := a.Position > 0
 	if more {
 		s.queue = slices.Insert(s.queue, 0, w)
@@ -53,9 +53,8 @@ func (s *WatchSet) readHistory(ctx context.Context, by store.Caller, w *Watcher)
 func (s *WatchSet) historyQuery(w *Watcher) query.Query {
 	s.feed.mu.Lock()
 	defer s.feed.mu.Unlock()
-	// In a History query, Keys asks for the events of hidden keys too.
 	q := query.Query{Kind: query.History, Span: w.Span, Revision: w.next, Position: w.deliveredInRevision, Prev: w.Prev,
-		Keys: s.forStream}
+		HiddenKeys: s.forStream}
 	if s.feed.onDisk {
 		q.Wanted = addWanted(query.Wanted{NoPuts: w.NoPuts, NoDeletes: w.NoDeletes}, &w.Watch)
 	}

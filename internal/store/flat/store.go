@@ -197,7 +197,7 @@ func auditEntryOf(by store.Caller, q *query.Query, revision kv.Revision) auditlo
 	if q.Kind == query.Read {
 		e = store.CommandEntry(by, kv.Encode(q.Txn))
 	} else {
-		e.Subject = q.Name // in a read, Name is a separator
+		e.Subject = q.Name
 	}
 	if q.Span != (kv.Span{}) {
 		e.Verb, e.Keys = query.History.String(), []auditlog.Key{auditlog.KeyOf(q.Span)}

@@ -190,7 +190,7 @@ func (s *WatchSet) add(by store.Caller, watch Watch, a *query.Answer) *Watcher {
 	if s.feed == nil {
 		s.feed = s.store.joinFeed(by, a)
 	}
-	w := &Watcher{Watch: watch, set: s, next: watch.From, usersRevision: a.Users, compacted: a.Compacted}
+	w := &Watcher{Watch: watch, set: s, next: watch.From, usersRevision: a.UsersRevision, compacted: a.Compacted}
 	if w.From == 0 {
 		w.next = a.Revision + 1
 	} else if w.From.IsOfLostCluster(a.Compacted) {

@@ -124,12 +124,12 @@ func (c *Client) postQuery(ctx context.Context, at attempt, read store.Read, q *
 	if err != nil {
 		return query.Answer{}, err
 	}
-	return decodeAnswer(response.Body, response.Header.Get(api.HeaderAge))
+	return decodeAnswer(q.Kind, response.Body, response.Header.Get(api.HeaderAge))
 }
 
 // decodeAnswer decodes the answer to a query. age is in ms, or "" if the learner has reported no age.
-func decodeAnswer(body []byte, age string) (query.Answer, error) {
-	a, err := query.ReadAnswer(body)
+func decodeAnswer(kind query.Kind, body []byte, age string) (query.Answer, error) {
+	a, err := query.ReadAnswer(kind, body)
 	if a.Source.Age = -1; err == nil && age != "" {
 		a.Source.Age, err = strconv.ParseInt(age, 10, 64)
 	}

@@ -100,7 +100,7 @@ func decodeFrame(a wire.Answer) (query.Answer, error) {
 		return query.Answer{}, (&Response{Status: a.Status, Body: a.Body}).Err()
 	}
 	_, age, _ := bytes.Cut(a.Head, []byte(api.HeaderAge+":"))
-	return decodeAnswer(bytes.Clone(a.Body), string(bytes.TrimSpace(age)))
+	return decodeAnswer(query.Read, bytes.Clone(a.Body), string(bytes.TrimSpace(age)))
 }
 
 // freshness converts a consistency to its form on a stream.

@@ -163,7 +163,7 @@ func (q *Query) Reserve(t *budget.Ticket, size int64) error {
 	case q.Kind == Feed: // never refused, because all watchers of a client service depend on it
 		t.Force(2 * size)
 		return nil
-	case q.Kind == History, oneKey, q.IsPage() && size <= int64(q.WholeBytes)+2*kv.MaxValue:
+	case q.Kind == History, oneKey, q.IsPage() && size <= int64(q.PageBytes)+2*kv.MaxValue:
 		return t.WholeAnswer(size)
 	}
 	return t.Answer(size)

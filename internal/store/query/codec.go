@@ -1,6 +1,7 @@
 package query
 
 import (
+	"cmp"
 	"errors"
 	"slices"
 	"unsafe"
@@ -11,11 +12,9 @@ import (
 	"paxos/paxos"
 )
 
-// The binary forms of Query and Answer have all fields in struct order, whatever the kind. The last fields, which are
-// for values on disk, are left out if they are all zero.
-//
-// In both, Users is the users' revision, which counts the changes of users and rights. Answer.Number is the result of
-// the kinds that return one number: the state's size for Status, and a checksum for Hash.
+// The binary forms of Query and Answer have the same layout for all kinds. The last fields, which are for pages and for
+// values on disk, are left out if they are all zero. Some fields that no kind uses together share a place, so the
+// reader needs the kind to tell them apart.
 
 // ErrFormat is wrapped by the errors of reading a query or an answer.
 var ErrFormat = errors.New("malformed query or answer")
@@ -24,11 +23,12 @@ var ErrFormat = errors.New("malformed query or answer")
 func (q *Query) Append(b []byte) []byte {
 	b = codec.PutBytes(append(b, byte(q.Kind)), kv.Encode(q.Txn))
 	b = codec.PutBool(codec.PutUint(putSpan(b, q.Span), q.Revision), q.Prev)
-	b = codec.PutBytes(codec.PutBool(codec.PutID(codec.PutUint(b, q.Users), q.Lease), q.Keys), q.Name)
+	b = codec.PutID(codec.PutUint(b, q.UsersRevision), q.Lease)
+	b = codec.PutBytes(codec.PutBool(b, q.HiddenKeys || q.LeaseKeys), cmp.Or(q.Separator, q.Name))
 	if !q.hasOptionalFields() {
 		return b
 	}
-	b = codec.PutBool(codec.PutUint(codec.PutUint(b, q.Position), q.WholeBytes), q.Wanted != nil)
+	b = codec.PutBool(codec.PutUint(codec.PutUint(b, q.Position), cmp.Or(q.PageBytes, q.WholeBytes)), q.Wanted != nil)
 	if w := q.Wanted; w != nil {
 		b = codec.PutList(codec.PutList(b, w.Values, codec.PutBytes[string]), w.Prevs, codec.PutBytes[string])
 		b = codec.PutBool(codec.PutBool(b, w.NoPuts), w.NoDeletes)
@@ -37,7 +37,7 @@ func (q *Query) Append(b []byte) []byte {
 }
 
 func (q *Query) hasOptionalFields() bool {
-	return q.Wanted != nil || q.Position != 0 || q.WholeBytes != 0
+	return q.Wanted != nil || q.Position != 0 || q.PageBytes != 0 || q.WholeBytes != 0
 }
 
 // ReadQuery is the inverse of Query.Append.
@@ -49,9 +49,17 @@ func ReadQuery(b []byte) (*Query, error) {
 		r.Fail(err.Error())
 	}
 	q.Span, q.Revision, q.Prev = r.span(), r.revision(), r.Bool("prev")
-	q.Users, q.Lease, q.Keys, q.Name = r.Uint("users"), kv.LeaseID(r.ID("lease")), r.Bool("keys"), r.text()
+	q.UsersRevision, q.Lease = r.Uint("users"), kv.LeaseID(r.ID("lease"))
+	keys, name, bytes := &q.HiddenKeys, &q.Name, &q.WholeBytes
+	switch q.Kind {
+	case Read:
+		name, bytes = &q.Separator, &q.PageBytes
+	case Lease:
+		keys = &q.LeaseKeys
+	}
+	*keys, *name = r.Bool("keys"), r.text()
 	if r.Len() > 0 {
-		q.Position, q.WholeBytes = r.Int("position"), r.Int("whole bytes")
+		q.Position, *bytes = r.Int("position"), r.Int("whole bytes")
 		if r.Bool("wanted") {
 			q.Wanted = &Wanted{r.prefixes(), r.prefixes(), r.Bool("no puts"), r.Bool("no deletes")}
 		}
@@ -65,27 +73,35 @@ func ReadQuery(b []byte) (*Query, error) {
 // Append appends the binary form of an answer.
 func (a *Answer) Append(b []byte) []byte {
 	b = slices.Grow(b, 64+ResponsesSize(a.Responses)+EventsSize(a.Events))
-	b = codec.PutUint(codec.PutUint(codec.PutUint(codec.PutUint(b, a.Revision), a.Applied), a.Compacted), a.Users)
-	b = codec.PutList(codec.PutBool(codec.PutBool(b, a.UsersEnabled), a.Succeeded), a.Responses, putResponse)
+	b = codec.PutUint(codec.PutUint(codec.PutUint(b, a.Revision), a.Applied), a.Compacted)
+	b = codec.PutBool(codec.PutUint(b, a.UsersRevision), a.UsersEnabled)
+	b = codec.PutList(codec.PutBool(b, a.Succeeded), a.Responses, putResponse)
 	b = codec.PutBool(codec.PutUint(codec.PutList(b, a.Events, putEvent), a.Next), a.Gap)
 	b = codec.PutList(codec.PutList(b, a.Leases, putLease), a.Names, codec.PutBytes[string])
-	if b = codec.PutUint(codec.PutList(b, a.Permissions, putPermission), a.Number); a.OnDisk {
+	b = codec.PutUint(codec.PutList(b, a.Permissions, putPermission), cmp.Or(a.StateBytes, a.Checksum))
+	if a.OnDisk {
 		b = codec.PutUint(b, a.Position)
 	}
 	return b
 }
 
-// ReadAnswer is the inverse of Answer.Append. The answer shares memory with b, so b must not change afterwards.
-func ReadAnswer(b []byte) (a Answer, err error) {
+// ReadAnswer is the inverse of Answer.Append, for the answer to a query of a kind. The answer shares memory with b, so
+// b must not change afterwards.
+func ReadAnswer(kind Kind, b []byte) (a Answer, err error) {
 	r := &reader{codec.NewReader(b)}
 	a.Revision, a.Applied, a.Compacted = r.revision(), paxos.Slot(r.Uint("applied")), r.revision()
-	a.Users, a.UsersEnabled, a.Succeeded = r.Uint("users"), r.Bool("users enabled"), r.Bool("succeeded")
+	a.UsersRevision, a.UsersEnabled, a.Succeeded = r.Uint("users"), r.Bool("users enabled"), r.Bool("succeeded")
 	a.Responses = r.responses(1)
 	a.Events, a.Next, a.Gap = codec.ReadList(r, minKeyValueSize, "events", (*reader).event), r.revision(), r.Bool("gap")
 	// The number passed to ReadList is the least number of bytes that an element takes. It bounds the list's length.
 	a.Leases = codec.ReadList(r, 11, "leases", (*reader).lease)
 	a.Names = codec.ReadList(r, 1, "names", (*reader).text)
-	a.Permissions, a.Number = codec.ReadList(r, 3, "permissions", (*reader).permission), r.Uint("number")
+	a.Permissions = codec.ReadList(r, 3, "permissions", (*reader).permission)
+	if number := r.Uint("number"); kind == Hash {
+		a.Checksum = number
+	} else {
+		a.StateBytes = number
+	}
 	if a.OnDisk = r.Len() > 0; a.OnDisk {
 		a.Position = r.Int("position")
 	}

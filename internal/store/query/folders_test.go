@@ -28,7 +28,7 @@ func putNames(t *testing.T, s *store.Store, names []string) {
 
 func askFolders(t *testing.T, reader *store.Reader, prefix, separator string) []kv.KeyValue {
 	q := query.Range(&kv.Range{Span: kv.FlatSpan(kv.Prefix(prefix)), KeysOnly: true})
-	q.Name = separator
+	q.Separator = separator
 	a, err := query.Learner{Reader: reader}.Query(t.Context(), store.Read{}, q)
 	testutil.Must(t, err)
 	return a.Responses[0].KVs

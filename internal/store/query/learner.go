@@ -46,12 +46,12 @@ func (l Learner) Query(ctx context.Context, read store.Read, q *Query) (Answer, 
 		return Answer{}, err
 	}
 	a := Answer{Revision: view.Revision(), Applied: view.Applied(), Compacted: view.WatchableFrom(q.Span),
-		Users: view.UsersRevision(), UsersEnabled: view.Status().Enabled, OnDisk: view.OnDisk(), Source: source}
+		UsersRevision: view.UsersRevision(), UsersEnabled: view.Status().Enabled, OnDisk: view.OnDisk(), Source: source}
 	switch q.Kind {
 	case Lease:
 		err = a.fillLease(ctx, view, q)
 	case Hash:
-		a.Number, err = hash(ctx, view, q.Revision)
+		a.Checksum, err = hash(ctx, view, q.Revision)
 	default:
 		f := answerBuilder{view: view, query: q, answer: &a, ticket: budget.TicketOf(ctx), encodes: l.Encodes}
 		err = f.fillThrottled(ctx)
@@ -79,7 +79,7 @@ func (l Learner) awaitFeed(ctx context.Context, read store.Read, q *Query) store
 	read.Timeout = l.Reader.Timeout(read.Timeout) / 2
 	ctx, cancel := context.WithTimeout(ctx, read.Timeout)
 	defer cancel()
-	m, revision, users := l.Reader.Machine, q.Revision, q.Users
+	m, revision, users := l.Reader.Machine, q.Revision, q.UsersRevision
 	changed := func() bool { return m.Revision() >= revision || m.Users().Revision() > users }
 	if l.Reader.Loop.Await(ctx, changed) != nil {
 		read.Freshness = store.Freshness{}
@@ -92,7 +92,7 @@ func (a *Answer) fillLease(ctx context.Context, view kv.UserView, q *Query) erro
 	if !found {
 		return nil
 	}
-	if !q.Keys {
+	if !q.LeaseKeys {
 		info.Keys = nil
 	} else if fail := view.MayReadLease(q.Lease); fail != nil {
 		return store.FailureError(fail)
@@ -109,20 +109,20 @@ func (a *Answer) fill(view kv.UserView, q *Query, bytes int) (fail *kv.Failure) 
 	}
 	switch q.Kind {
 	case Status:
-		if a.Number = uint64(view.Sizes().ChargedBytes); q.Span != (kv.Span{}) {
+		if a.StateBytes = uint64(view.Sizes().ChargedBytes); q.Span != (kv.Span{}) {
 			fail = view.May(kv.MayRead, q.Span)
 		}
 	case Read:
-		if r, only := q.OnlyRange(); only && q.Name != "" && r.KeysOnly && !r.Selects() && r.End != "" {
+		if r, only := q.OnlyRange(); only && q.Separator != "" && r.KeysOnly && !r.Selects() && r.End != "" {
 			a.Succeeded, a.Responses = true, make([]kv.Response, 1)
-			a.Responses[0].KVs, fail = readFolders(view, r, q.Name, bytes)
+			a.Responses[0].KVs, fail = readFolders(view, r, q.Separator, bytes)
 			break
 		}
 		result := view.Read(q.Txn, bytes)
 		a.Succeeded, a.Responses, fail = result.Succeeded, result.Responses, result.Failure
 	case History:
 		read := view.SpanEvents
-		if !q.Keys { // for History, Keys asks for hidden keys too
+		if !q.HiddenKeys {
 			read, page.Bytes = view.FlatEvents, min(historyBytes, bytes)
 		}
 		position := q.Position

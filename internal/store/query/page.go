@@ -43,7 +43,7 @@ func (p Page) Read(ctx context.Context, from Source, read store.Read) (kv.RangeR
 // query returns the query for the page. A range of a query skips any hidden keys, such as those of locks, unless it
 // begins with one. So the span is split at the borders of hidden keys, and each part gets its own range.
 func (p Page) query() *Query {
-	q := &Query{Kind: Read, Span: p.Span, WholeBytes: p.Bytes}
+	q := &Query{Kind: Read, Span: p.Span, PageBytes: p.Bytes}
 	hasOwnCount := p.CountSpan != kv.Span{}
 	for _, span := range p.Split() {
 		part := p.Range
@@ -60,7 +60,7 @@ func (p Page) query() *Query {
 // IsPage reports whether a query has the form of a Page.
 func (q *Query) IsPage() bool {
 	t := &q.Txn
-	return q.Kind == Read && q.WholeBytes > 0 && len(t.Fences)+len(t.If)+len(t.Else) == 0 &&
+	return q.Kind == Read && q.PageBytes > 0 && len(t.Fences)+len(t.If)+len(t.Else) == 0 &&
 		!slices.ContainsFunc(t.Then, func(op kv.Op) bool { return op.Range == nil || op.Range.Selects() })
 }
 
@@ -71,7 +71,7 @@ func (f *answerBuilder) fillPage(ctx context.Context) error {
 		return store.FailureError(fail)
 	}
 	room, _ := f.ticket.Room()
-	bytes := min(int64(f.query.WholeBytes), room/PageDivisor)
+	bytes := min(int64(f.query.PageBytes), room/PageDivisor)
 	if f.view.Tenant() != "" {
 		bytes = min(bytes, budget.TenantPageBytes)
 	}

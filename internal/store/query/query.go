@@ -15,31 +15,28 @@ import (
 // Kind is the type of a query. Its numbers are sent between nodes: never reuse one.
 type Kind byte
 
-// The kinds of queries. Each comment names the fields of Query that the kind uses, then the fields of Answer that it
-// sets.
+// The kinds of queries. The comments on the fields of Query and Answer say which kinds use them.
 const (
-	Status Kind = iota // Span, if set, must be readable for the caller. Sets Number to the state's bytes
-	// Read executes Txn, which is read-only, and sets Succeeded and Responses. A Page adds Span and WholeBytes. If Txn
-	// asks only for the keys of a prefix, Name may be a separator: the learner then skips keys (see readFolders).
+	// Status asks for the state's size, and whether the caller may read Span, if that is set.
+	Status Kind = iota
+	// Read executes a transaction that only reads.
 	Read
-	// History returns the Events of Span from Revision on, with their previous values if Prev is set. It also sets
-	// Next. If Keys is set, it includes hidden keys, such as those of locks.
+	// History returns the events of Span from Revision on.
 	//
 	// If values are on disk, a large revision may be split. An answer with a Position has only a part of the revision
 	// Next. Ask for the rest with that Position, or for the whole revision with a size limit in WholeBytes. If the
 	// values exceed that limit, the answer has Gap set, and no events.
 	History
 	// Feed is the long poll that supplies a node's watchers. It waits briefly until the store reaches Revision, or the
-	// users' revision exceeds Users. It sets Next, and either the Events from Revision on that the caller may read, or
-	// Gap.
+	// users' revision exceeds UsersRevision. It returns the events from Revision on that the caller may read, or Gap.
 	Feed
-	Lease  // Lease and Keys. Sets Leases to that lease, or to none
-	Leases // Sets Leases to all leases, with only their ids
-	Hash   // Revision. Sets Number to a checksum of the keys at that revision. Only root may ask
-	Users  // Sets Names to all users
-	User   // Name of a user. Sets Names to the user's roles
-	Roles  // Sets Names to all roles
-	Role   // Name of a role. Sets Permissions
+	Lease  // returns one lease, or none
+	Leases // returns all leases, with only their ids
+	Hash   // returns a checksum of the keys at Revision; only root may ask
+	Users  // returns the names of all users
+	User   // returns the names of a user's roles
+	Roles  // returns the names of all roles
+	Role   // returns the permissions of a role
 )
 
 var kindNames = [...]string{"status", "read", "watch", "feed", "lease-get", "lease-list", "hash", "user-list",
@@ -51,22 +48,31 @@ func (k Kind) String() string { return kindNames[k] }
 // MaxReadBytes limits the keys and values that one Read returns.
 const MaxReadBytes = 256 << 20
 
-// Query is a request to a learner. The comments on the kinds say which fields each kind uses.
+// Query is a request to a learner. Set only the fields that its kind uses.
 type Query struct {
 	Kind     Kind
-	Txn      kv.Flat
-	Span     kv.Span
-	Revision kv.Revision
-	Prev     bool
-	Users    uint64
-	Lease    kv.LeaseID
-	Keys     bool
-	Name     string
+	Span     kv.Span     // the keys that the caller must be allowed to read: for Status, History and a Page
+	Revision kv.Revision // for History, Feed and Hash
 
-	// These are set only in the query of a Page, or after an earlier answer has had OnDisk set.
-	Wanted     *Wanted // for History and Feed
-	Position   int     // see kv.EventPage
-	WholeBytes int
+	// For Read.
+	Txn kv.Flat
+	// Separator lets the learner skip keys, if Txn asks only for the keys of a prefix (see readFolders).
+	Separator string
+	PageBytes int // see Page.Bytes; 0 if the query is not a Page
+
+	// For History and Feed. Set the last three only after an earlier answer has had OnDisk set.
+	Prev          bool   // include the previous values
+	HiddenKeys    bool   // only for History: include hidden keys, such as those of locks
+	UsersRevision uint64 // only for Feed: the Answer.UsersRevision that the caller knows
+	Wanted        *Wanted
+	Position      int // only for History: see kv.EventPage
+	WholeBytes    int // only for History: ask for one whole revision, whose values may have this size
+
+	// For Lease.
+	Lease     kv.LeaseID
+	LeaseKeys bool // include the lease's keys
+
+	Name string // of the User or the Role
 }
 
 // Range is a query for one range.
@@ -101,24 +107,28 @@ func (q *Query) Command() []byte {
 
 // Answer is a learner's answer to a Query. Of the fields about the state, AnswerOfKey sets only Revision and Applied.
 type Answer struct {
-	Revision     kv.Revision
-	Applied      paxos.Slot
-	Compacted    kv.Revision
-	Users        uint64 // counts the changes of users and rights
-	UsersEnabled bool
+	Revision      kv.Revision
+	Applied       paxos.Slot
+	Compacted     kv.Revision
+	UsersRevision uint64 // counts the changes of users and rights
+	UsersEnabled  bool
+	OnDisk        bool // the state's values are on disk
 
-	Succeeded   bool
-	Responses   []kv.Response
-	Events      []kv.Event
-	Next        kv.Revision // the first revision that the answer does not cover
-	Gap         bool        // the events below Next are omitted
-	Leases      []store.Lease
-	Names       []string
-	Permissions []kv.Permission
-	Number      uint64
+	// For Read.
+	Succeeded bool // the transaction's conditions hold
+	Responses []kv.Response
 
-	OnDisk   bool // the state's values are on disk
-	Position int  // only with OnDisk
+	// For History and Feed.
+	Events   []kv.Event
+	Next     kv.Revision // the first revision that the answer does not cover
+	Gap      bool        // the events below Next are omitted
+	Position int         // only with OnDisk
+
+	StateBytes  uint64          // for Status
+	Checksum    uint64          // for Hash
+	Leases      []store.Lease   // for Lease and Leases
+	Names       []string        // for Users, User and Roles
+	Permissions []kv.Permission // for Role
 
 	// Source is not in the binary form. A learner in another process sends the age in a header.
 	Source store.Source
