@@ -29,7 +29,7 @@ func (n *storeNode) newCatalog() (*catalog.Registry, error) {
 	if err != nil {
 		return nil, fmt.Errorf("%w: --catalog-password-file: %w", ErrUsage, err)
 	}
-	return catalog.New(catalog.Options{Settings: n.Settings, Store: n.flat, User: user, IsOwn: n.isOwnPort,
+	return catalog.New(catalog.Options{Settings: n.Settings, Store: n.Store, User: user, IsOwn: n.isOwnPort,
 		IsClosed: n.isClosed, Address: n.Gossip.Address, Peers: n.countOtherClients, Network: n.Network,
 		Log: n.Log}), nil
 }

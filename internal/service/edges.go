@@ -87,7 +87,7 @@ func (n *storeNode) makeFrontEnds() error {
 	n.refreshStatus(paxos.ClusterID{})
 	parts := &edge.Parts{
 		Settings:     n.Settings,
-		Store:        n.flat,
+		Store:        n.Store,
 		Catalog:      n.Catalog,
 		Status:       n.frontEnds.status.Load,
 		Identity:     n.Hub.Dialer.Identity,

@@ -76,8 +76,8 @@ func (n *storeNode) countWatches() float64 {
 	switch {
 	case n.Reader != nil:
 		return float64(n.Reader.Watches.Count())
-	case n.flat != nil:
-		return float64(n.Learners.Watches.Count() + n.flat.Watching())
+	case n.Store != nil:
+		return float64(n.Learners.Watches.Count() + n.Store.Watching())
 	}
 	return 0
 }

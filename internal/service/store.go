@@ -19,9 +19,7 @@ import (
 	"paxos/internal/security/tlsnet"
 	"paxos/internal/security/tokens"
 	"paxos/internal/store"
-	"paxos/internal/store/flat"
 	"paxos/internal/store/learners"
-	"paxos/internal/store/logins"
 	"paxos/internal/store/slowlog"
 	"paxos/internal/store/storeconfig"
 	"paxos/paxos"
@@ -43,7 +41,6 @@ type storeNode struct {
 	Settings      *storeconfig.Settings
 	process       *process
 	stateMachine  *storeMachine       // nil unless the node is a learner
-	flat          *flat.Store         // a client service's store for etcd's and Consul's APIs
 	served        *metrics.OpenCounts // reads, by the learner that answered
 	frontEnds     frontEnds           // etcd's API, Consul's API and DNS
 	hasUsers      atomic.Bool         // a learner has told this client service that users are enabled
@@ -109,12 +106,12 @@ func (n *storeNode) Frontend() routes.Frontend { return rest.New(n.Endpoint, n.R
 func (n *storeNode) Identity() *tlsnet.Identity { return n.frontEnds.identity }
 
 // start builds the parts that the front ends share, and then the front ends. A learner gets a reader of its state. A
-// client service gets a store for writes, and a client of the learners for reads.
+// client service gets a store, which reads through a client of the learners.
 func (n *storeNode) start() (err error) {
 	switch n.Settings.Role {
 	case paxos.LearnerRole:
 		n.Reader = store.NewReader(n.Shared, n.stateMachine.Machine)
-		n.Reader.OnQuorumRead, n.Logins = n.Measures.RecordQuorumRead, logins.New(n.Shared, n.Reader)
+		n.Reader.OnQuorumRead, n.Logins = n.Measures.RecordQuorumRead, store.NewLoginCache(n.Shared, n.Reader)
 		// A value is lost if it is damaged in this learner's packs, and no other learner has sent a copy. An operator
 		// can list the lost values (Losses) and send one in (Supply). ValueAdvice is the hint on how to do that.
 		n.Reader.Losses = func() api.Losses { return n.stateMachine.losses(n.stateMachine.packs.Lost()) }
@@ -130,10 +127,9 @@ func (n *storeNode) start() (err error) {
 		if n.Host != nil { // in a machine, reads reach the learner of this process by a function call
 			n.Learners.Own = n.process.reader.Load
 		}
-		n.Store, n.Logins = store.New(n.Shared, n.Learners), logins.New(n.Shared, n.Shared.RequireUsers(n.Learners))
+		n.Store = store.New(n.Shared, n.Learners, n.Learners)
+		n.Logins, n.Store.Warn = n.Store.Logins, n.Log.Warnf
 		n.Store.IsPending, n.Store.Applied = n.Role.Session.IsPending, n.Role.Session.Applied
-		n.flat = flat.New(flat.Options{Writes: n.Store, Source: n.Learners, Logins: n.Logins,
-			OpenState: n.Learners.OpenState, Warn: n.Log.Warnf})
 		if n.Catalog, err = n.newCatalog(); err != nil {
 			return err
 		}
@@ -154,8 +150,8 @@ func (n *storeNode) addHealth(h *api.Health) {
 		}
 	}
 	// Crowded lists the resources, such as memory, that are in short supply.
-	if h.Listeners, h.Crowded = n.frontEnds.listeners, n.crowdedShares(); n.flat != nil {
-		h.RefusedReads = n.flat.RefusedReads()
+	if h.Listeners, h.Crowded = n.frontEnds.listeners, n.crowdedShares(); n.Store != nil {
+		h.RefusedReads = n.Store.RefusedReads()
 	}
 	h.Limits = &api.Limits{KeyBytes: paxos.Number(n.Settings.MaxKeyBytes),
 		ValueBytes: paxos.Number(n.Settings.MaxValueBytes)}

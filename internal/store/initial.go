@@ -34,14 +34,14 @@ const initialHint = "watch fewer keys, read faster, or keep more history (--hist
 const (
 	// initialPageKeys is how many keys are read at a time.
 	initialPageKeys = 256
-	// initialAttempts is how many times SendInitialState starts before it gives up.
+	// initialAttempts is how many times sendInitialState starts before it gives up.
 	initialAttempts = 3
 )
 
-// SendInitialState reads the current keys of a span, passes them to send in parts, and returns their revision. It
+// sendInitialState reads the current keys of a span, passes them to send in parts, and returns their revision. It
 // starts over if that revision is compacted meanwhile. The function read returns one page of keys. The request for the
 // first page has no Revision, and later requests have the revision of the first page.
-func SendInitialState(ctx context.Context, span kv.Span, read func(context.Context, kv.Range) (kv.RangeResult, error),
+func sendInitialState(ctx context.Context, span kv.Span, read func(context.Context, kv.Range) (kv.RangeResult, error),
 	send func(InitialPart) error) (revision kv.Revision, err error) {
 	for attempt := 1; ; attempt++ {
 		revision, err = sendInitialStateOnce(ctx, span, read, send)
@@ -65,7 +65,7 @@ func sendInitialStateOnce(ctx context.Context, span kv.Span,
 			err = send(InitialPart{Kind: InitialBegin, Revision: request.Revision})
 		}
 		if n := len(page.KVs); err == nil && n > 0 {
-			request.Key = page.KVs[n-1].Key + "\x00"
+			request.Key = KeyAfter(page.KVs[n-1].Key)
 			err = send(InitialPart{Kind: InitialKeys, Revision: request.Revision, Keys: page.KVs})
 		}
 		if err == nil && !page.More {

@@ -13,7 +13,6 @@ import (
 
 	"paxos/internal/kv"
 	"paxos/internal/store"
-	"paxos/internal/store/flat"
 	"paxos/internal/store/storetest"
 	"paxos/paxos"
 	"paxos/test/support/testutil"
@@ -38,7 +37,7 @@ func TestAMirrorEqualsTheStoreAtEveryRevision(t *testing.T) {
 		running.Go(func() {
 			err := errors.New("the watch never started")
 			for tries := 0; tries == 0 || store.IsCompacted(err); tries++ {
-				err = runWatch(ctx, r, store.Watch{Span: kv.Prefix(storetest.MirroredPrefix), Initial: true}, m)
+				err = runWatch(ctx, r, initialWatch(storetest.MirroredPrefix), m)
 			}
 			if !errors.Is(err, storetest.ErrMirrored) {
 				t.Errorf("mirror %d: %v", i, err)
@@ -55,9 +54,14 @@ func TestAMirrorEqualsTheStoreAtEveryRevision(t *testing.T) {
 	}
 }
 
+// initialWatch returns a subscription that begins with the current keys of a prefix.
+func initialWatch(prefix string) store.Subscription {
+	return store.Subscription{Watch: store.Watch{Span: kv.Prefix(prefix)}, Initial: true}
+}
+
 // runWatch sends changes to a sink until ctx ends or the sink fails.
-func runWatch(ctx context.Context, r *store.Reader, watch store.Watch, to store.WatchSink) error {
-	w, err := flat.NewAtLearner(r).Subscribe(ctx, flat.Subscription{Watch: watch})
+func runWatch(ctx context.Context, r *store.Reader, sub store.Subscription, to store.WatchSink) error {
+	w, err := store.NewAtLearner(r).Subscribe(ctx, sub)
 	if err != nil {
 		return err
 	}
@@ -84,11 +88,10 @@ func (*recordingSink) Progress(kv.Revision, paxos.NodeID) error { return nil }
 
 // watchWithInitialState runs a watch that begins with the initial keys, until the sink ends it or testutil.Patience has
 // passed.
-func watchWithInitialState(t *testing.T, r *store.Reader, w store.Watch, to store.WatchSink) error {
+func watchWithInitialState(t *testing.T, r *store.Reader, w store.Subscription, to store.WatchSink) error {
 	t.Helper()
 	ctx, cancel := context.WithTimeout(t.Context(), testutil.Patience)
 	defer cancel()
-	w.Initial = true
 	return runWatch(ctx, r, w, to)
 }
 
@@ -115,7 +118,7 @@ func TestLargeInitialKeysComeOneByOne(t *testing.T) {
 		}
 		return nil
 	}}
-	err := watchWithInitialState(t, r, store.Watch{Span: kv.Prefix("k")}, w)
+	err := watchWithInitialState(t, r, initialWatch("k"), w)
 	if !errors.Is(err, errStopWatch) || len(w.parts) != 7 {
 		t.Fatalf("watch sent %d parts and ended with %v, want 7 parts", len(w.parts), err)
 	}
@@ -138,7 +141,7 @@ func TestWatchFailsIfInitialKeysAreAlwaysCompacted(t *testing.T) {
 		}
 		return putAndCompact(t, s, "other")
 	}}
-	err := watchWithInitialState(t, r, store.Watch{Span: kv.Prefix(storetest.MirroredPrefix)}, w)
+	err := watchWithInitialState(t, r, initialWatch(storetest.MirroredPrefix), w)
 	if !store.IsCompacted(err) || starts != 3 {
 		t.Errorf("watch started %d times and ended with %v, want 3 times and compacted", starts, err)
 	}
@@ -157,7 +160,8 @@ func TestWatchResumesOrResendsInitialKeys(t *testing.T) {
 			}
 			return nil
 		}}
-		again := store.Watch{Span: kv.Prefix("k"), From: first.Revision, Resumed: true}
+		again := initialWatch("k")
+		again.From, again.Resumed = first.Revision, true
 		if err := watchWithInitialState(t, r, again, w); !errors.Is(err, errStopWatch) ||
 			strings.Join(got, " ") != want {
 			t.Errorf("watch sent %q, want %q; it ended with %v", got, want, err)

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"time"
 
+	"paxos/internal/base/random"
 	"paxos/internal/base/sleep"
 	"paxos/internal/base/tuning"
 	"paxos/internal/kv"
@@ -90,3 +91,7 @@ func (s *Store) Lease(ctx context.Context, call Call, command any) (LeaseResult,
 	}
 	return out, applied.attachTo(e)
 }
+
+// NewLeaseID returns a random id between 2^62 and 2^63. etcd's clients see a large positive number, which cannot be
+// mistaken for a TTL or recur in another cluster, and the store's own ids never count that high.
+func NewLeaseID() kv.LeaseID { return kv.LeaseID(random.ID()>>2 | 1<<62) }

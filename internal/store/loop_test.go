@@ -13,7 +13,6 @@ import (
 	"paxos/internal/kv"
 	"paxos/internal/node/serve"
 	"paxos/internal/store"
-	"paxos/internal/store/flat"
 	"paxos/internal/store/storetest"
 	"paxos/paxos"
 	"paxos/test/support/testutil"
@@ -86,9 +85,9 @@ func TestWatchesAndWaitsCostTheLoopNothing(t *testing.T) {
 	var running sync.WaitGroup
 	defer running.Wait()
 	defer cancel()
-	feed := flat.NewAtLearner(r)
+	feed := store.NewAtLearner(r)
 	watch := func(span kv.Span, to store.WatchSink) {
-		w, err := feed.Subscribe(ctx, flat.Subscription{Watch: store.Watch{Span: span}})
+		w, err := feed.Subscribe(ctx, store.Subscription{Watch: store.Watch{Span: span}})
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -161,7 +160,7 @@ func testPlaceWaitEndsAtItsTimeout(t *testing.T) {
 	}
 	begun := time.Now()
 	places, _, err := r.Places(t.Context(), store.Read{Timeout: 100 * time.Millisecond},
-		store.PlaceQuery{Name: "l", Token: second.Token}, flat.NewAtLearner(r).Await)
+		store.PlaceQuery{Name: "l", Token: second.Token}, store.NewAtLearner(r).Await)
 	place := second.In(places)
 	if took := time.Since(begun); err != nil || place.Held || place.Ahead != 1 || took < 100*time.Millisecond ||
 		took > 5*time.Second {
@@ -173,7 +172,7 @@ func TestLockPassesToWaitersInTokenOrder(t *testing.T) {
 	const users = 300
 	s, r := storetest.New(t)
 	lock := store.Acquire{Acquire: kv.Acquire{Name: "l", TTL: 3600000}, Stay: true, NoWait: true}
-	feed := flat.NewAtLearner(r)
+	feed := store.NewAtLearner(r)
 	var waits atomic.Int32
 	await := func(ctx context.Context, by store.Caller, from kv.Revision, spans ...kv.Span) (kv.Revision, error) {
 		waits.Add(1)
@@ -213,7 +212,7 @@ func TestLockPassesToWaitersInTokenOrder(t *testing.T) {
 
 func TestPlaceKeepsWaitingWhenAPlaceAheadIsReleased(t *testing.T) {
 	s, r := storetest.New(t)
-	feed, lock := flat.NewAtLearner(r), store.Acquire{Acquire: kv.Acquire{Name: "l"}, Stay: true, NoWait: true}
+	feed, lock := store.NewAtLearner(r), store.Acquire{Acquire: kv.Acquire{Name: "l"}, Stay: true, NoWait: true}
 	var places [4]store.Place
 	for i := range places {
 		got, err := s.Acquire(t.Context(), store.Call{}, lock)

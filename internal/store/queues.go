@@ -38,7 +38,7 @@ func PlacesOf(name string, keys []kv.KeyValue) []kv.Place {
 	return places
 }
 
-// AwaitFunc waits until a key of one of the spans changes at or after a revision. See flat.Store.Await.
+// AwaitFunc waits until a key of one of the spans changes at or after a revision. See Store.Await.
 type AwaitFunc func(ctx context.Context, by Caller, from kv.Revision, spans ...kv.Span) (kv.Revision, error)
 
 // Places returns the places of a queue, the holder first. It waits until the place that the query names is the first or

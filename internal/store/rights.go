@@ -72,11 +72,9 @@ func (n *Node) UsersMissing() *serve.Error {
 		access.UsersAdvice)
 }
 
-// RequireUsers returns the Authority for a client service that asks learners. A learner with other settings may answer
-// that no login is needed, and the state machine would then apply anybody's write. If this node needs users, the result
+// usersGuard is the Authority of a client service, which asks learners. A learner with other settings may answer that
+// no login is needed, and the state machine would then apply anybody's write. If this node needs users, the guard
 // answers as a locked learner does instead.
-func (n *Node) RequireUsers(learners Authority) Authority { return usersGuard{learners, n} }
-
 type usersGuard struct {
 	Authority
 	node *Node

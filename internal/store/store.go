@@ -7,6 +7,8 @@ import (
 	"sync/atomic"
 	"time"
 
+	"golang.org/x/sync/singleflight"
+
 	"paxos/internal/base/budget"
 	"paxos/internal/base/timing"
 	"paxos/internal/kv"
@@ -49,11 +51,22 @@ type Call struct {
 	Timeout time.Duration // 0 stands for the node's default
 }
 
-// Store writes for the users of a client service. A write returns when it is chosen and applied, or at its timeout.
-// After a timeout the error's code is Unknown, or NotApplied if the command certainly has no effect.
+// Store is what a front end holds: it writes, reads, watches and logs in for the users of one node. Its methods may be
+// called concurrently.
+//
+// A method that takes a Call makes one attempt, as REST does, whose callers retry by themselves. It returns when the
+// write is chosen and applied, or at its timeout. After a timeout the error's code is Unknown, or NotApplied if the
+// command certainly has no effect. Query, too, makes one attempt.
+//
+// A method that takes a Caller, such as Ask, Txn or DoWithRetries, does what programs written for etcd and Consul
+// expect: it retries while leaders change, and returns no older state than the store has served before.
 type Store struct {
 	*Node
-	Reads Reads // reads from the learners
+	Querier
+	Reads  Reads
+	Logins *LoginCache
+	// Warn logs a line. It may be nil.
+	Warn func(format string, args ...any)
 	// IsPending reports whether the session still has a command in flight (see session.Session.IsPending). Set it
 	// before the first command.
 	IsPending func(paxos.Sequence) bool
@@ -67,12 +80,36 @@ type Store struct {
 	waiters sync.Pool // of *commandWaiter
 	// keepAlives counts the calls of Lease that are renewing a lease.
 	keepAlives atomic.Int64
+	renewals   renewals
+	// fullAt is the Unix time in ns at which a write was last refused for lack of space, or 0 if a write has succeeded
+	// since.
+	fullAt atomic.Int64
+
+	// The newest slot and revision that this node has served.
+	seenSlot, seenRevision atomic.Uint64
+
+	feeds    feeds
+	shared   sharedReads
+	tooLarge tooLargeReads
+	probes   singleflight.Group // lets concurrent calls of reachesQuorum share one probe
 }
 
-// New returns a store for a node whose loop runs a client service's session.
-func New(n *Node, reads Reads) *Store {
-	s := &Store{Node: n, Reads: reads, IsPending: func(paxos.Sequence) bool { return false }, batcher: newBatcher(n),
-		window: newWindow(n.Budget.Shares.Session / 2), waiters: sync.Pool{New: newCommandWaiter}}
+// NewAtLearner returns a store for the queries, watches and waits at a learner's own port. It cannot write or log in.
+func NewAtLearner(r *Reader) *Store { return newReadOnly(r.Node, r) }
+
+func newReadOnly(n *Node, q Querier) *Store {
+	s := &Store{Node: n, Querier: q}
+	s.shared.next, s.feeds.byUser = map[readKey]*sharedRead{}, map[feedUser]*feed{}
+	return s
+}
+
+// New returns a store for a node whose loop runs a client service's session. q and reads reach the learners.
+func New(n *Node, q Querier, reads Reads) *Store {
+	s := newReadOnly(n, q)
+	s.Reads, s.Logins = reads, NewLoginCache(n, usersGuard{reads, n})
+	s.IsPending = func(paxos.Sequence) bool { return false }
+	s.batcher, s.window, s.waiters.New = newBatcher(n), newWindow(n.Budget.Shares.Session/2), newCommandWaiter
+	s.renewals.queues = map[kv.Identity][]*renewal{}
 	s.pacer.queues = map[string]*pacedQueue{}
 	s.window.noWait.store, s.batcher.bypass.maxSize = s, n.Budget.Shares.Session/8
 	return s

@@ -11,7 +11,6 @@ import (
 	"paxos/internal/kv"
 	"paxos/internal/node/serve"
 	"paxos/internal/store"
-	"paxos/internal/store/flat"
 	"paxos/internal/store/storetest"
 	"paxos/paxos"
 	"paxos/test/support/testutil"
@@ -155,7 +154,8 @@ func (*keyCollector) InitialState(store.InitialPart) error { return nil }
 
 func TestWatchDeliversEachChange(t *testing.T) {
 	s, r := storetest.New(t)
-	w, err := flat.NewAtLearner(r).Subscribe(t.Context(), flat.Subscription{Watch: store.Watch{Span: kv.Prefix("w/")}})
+	w, err := store.NewAtLearner(r).Subscribe(t.Context(),
+		store.Subscription{Watch: store.Watch{Span: kv.Prefix("w/")}})
 	if err != nil {
 		t.Fatal(err)
 	}

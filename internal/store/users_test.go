@@ -8,7 +8,6 @@ import (
 
 	"paxos/internal/kv"
 	"paxos/internal/store"
-	"paxos/internal/store/flat"
 	"paxos/internal/store/storetest"
 	"paxos/paxos"
 	"paxos/test/support/testutil"
@@ -104,8 +103,9 @@ func TestLogins(t *testing.T) {
 // An open watch ends when the right is taken away, though nothing is written.
 func TestWatchEndsWhenItsRightIsRevoked(t *testing.T) {
 	s, r := newStoreWithUsers(t)
-	w, err := flat.NewAtLearner(r).Subscribe(t.Context(),
-		flat.Subscription{Read: store.Read{Caller: loginAs(t, r, "reader")}, Watch: store.Watch{Span: kv.Prefix("a/")}})
+	w, err := store.NewAtLearner(r).Subscribe(t.Context(),
+		store.Subscription{Read: store.Read{Caller: loginAs(t, r, "reader")},
+			Watch: store.Watch{Span: kv.Prefix("a/")}})
 	if err != nil {
 		t.Fatal(err)
 	}

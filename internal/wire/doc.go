@@ -82,7 +82,7 @@
 //	8 read as = the user's token, bytes | the fields of a read
 //
 // The mode is the read's consistency: 0 for linearizable, 1 for session or 2 for stale. A client service adds 64
-// (Read.Binary). The answer's body has the binary form of internal/store/query, or is a problem in JSON.
+// (Read.Binary). The answer's body has the binary form of internal/store/query_codec.go, or is a problem in JSON.
 //
 // The status is that of HTTP. Status 0 tells the client service to repeat the read as an ordinary HTTP request: either
 // the value exceeds 128 KiB, or this learner has not applied the session's last slot. At most Paxos-Window reads (4096)

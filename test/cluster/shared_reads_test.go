@@ -8,7 +8,7 @@ import (
 	"testing"
 	"time"
 
-	"paxos/internal/store/flat"
+	"paxos/internal/store"
 	"paxos/test/support/testcluster"
 )
 
@@ -23,7 +23,7 @@ func TestOverlappingReadsWaitOutAnOutageOnce(t *testing.T) {
 			readers.Go(func() {
 				began := time.Now()
 				r := c.Hosts[0].Consul("GET /v1/kv/a?recurse", "")
-				if took := time.Since(began); took > flat.RetryLimit+time.Second ||
+				if took := time.Since(began); took > store.RetryLimit+time.Second ||
 					!strings.Contains(r.Body, "No cluster leader") {
 					t.Errorf("after %v: %v", took, r)
 				}

@@ -48,8 +48,6 @@ var tiers = [][]string{
 	{"internal/store/storeconfig", "internal/store/slowlog"},
 	{"internal/store", "internal/ctl/keyfile", "internal/cluster/local"},
 	{"internal/page/scene"},
-	{"internal/store/logins", "internal/store/query"},
-	{"internal/store/flat"},
 	{"internal/store/storetest", "internal/store/catalog", "internal/store/storeio"},
 	{"internal/store/learners"},
 	{"internal/frontend/rest/streams", "internal/frontend/edge", "internal/frontend/dns"},

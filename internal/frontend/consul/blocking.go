@@ -8,7 +8,7 @@ import (
 
 	"paxos/internal/base/budget"
 	"paxos/internal/kv"
-	"paxos/internal/store/flat"
+	"paxos/internal/store"
 )
 
 // A blocking read is Consul's long poll. The request names an index, which here is a revision, and the answer waits
@@ -25,7 +25,7 @@ const (
 
 // readOptions are the parameters that all reads have.
 type readOptions struct {
-	fresh    flat.Freshness
+	fresh    store.Freshness
 	minIndex kv.Revision // the parameter index: block until a later change; 0 does not block
 	deadline time.Time
 }
@@ -64,7 +64,7 @@ type readResult struct {
 	index kv.Revision
 }
 
-func (s *Server) readState(ctx context.Context, r *request, fresh flat.Freshness, ranges []kv.Op) (readResult, error) {
+func (s *Server) readState(ctx context.Context, r *request, fresh store.Freshness, ranges []kv.Op) (readResult, error) {
 	result, err := s.readRanges(ctx, r, fresh, ranges)
 	if err != nil {
 		return readResult{}, err
@@ -129,8 +129,8 @@ type keysWait struct {
 
 // awaitKeys waits for a change of the ranges. It reports false if the wait is over, or the node stops. However short
 // the wait, it finishes its search of the history, unless that takes longer than historySearchTimeout.
-func (s *Server) awaitKeys(ctx context.Context, r *request, set *flat.WatchSet, w keysWait) (changed bool, _ error) {
-	wait := flat.Wait{From: w.from, Until: w.deadline, Through: w.first.revision}
+func (s *Server) awaitKeys(ctx context.Context, r *request, set *store.WatchSet, w keysWait) (changed bool, _ error) {
+	wait := store.Wait{From: w.from, Until: w.deadline, Through: w.first.revision}
 	for _, op := range w.ranges {
 		wait.Spans = append(wait.Spans, op.Range.Span)
 	}
@@ -145,7 +145,7 @@ func (s *Server) awaitKeys(ctx context.Context, r *request, set *flat.WatchSet, 
 	defer context.AfterFunc(s.serveCtx, cancel)()
 	_, err := set.AwaitMatch(waitCtx, r.caller, wait)
 	switch {
-	case errors.Is(err, flat.ErrNoMatch):
+	case errors.Is(err, store.ErrNoMatch):
 		if through, complete := set.Progress(0); complete && needsHistory {
 			s.searches.record(search, through)
 		}
@@ -161,7 +161,7 @@ func (s *Server) awaitKeys(ctx context.Context, r *request, set *flat.WatchSet, 
 const readQueueTimeout = 10 * time.Second
 
 // readNonblocking is readState for a request without an index. It limits the wait for memory.
-func (s *Server) readNonblocking(ctx context.Context, r *request, fresh flat.Freshness,
+func (s *Server) readNonblocking(ctx context.Context, r *request, fresh store.Freshness,
 	ranges []kv.Op) (readResult, error) {
 	var found readResult
 	err := fitNonblocking(ctx, func() (err error) {
@@ -186,7 +186,7 @@ const shutdownReadTimeout = time.Second
 
 // readBlocking is readState for a blocking read. Such a request reads again after its wait, instead of keeping the
 // first result: that result may be large, and a node that was cut off meanwhile must report it.
-func (s *Server) readBlocking(ctx context.Context, r *request, fresh flat.Freshness,
+func (s *Server) readBlocking(ctx context.Context, r *request, fresh store.Freshness,
 	ranges []kv.Op) (readResult, error) {
 	if s.serveCtx.Err() != nil {
 		var cancel context.CancelFunc

@@ -7,8 +7,8 @@ import (
 	"time"
 
 	"paxos/internal/kv"
+	"paxos/internal/node/serve"
 	"paxos/internal/store/catalog"
-	"paxos/internal/store/flat"
 )
 
 // The catalog is the registry of services: nodes, the instances of services on them, and health checks. A blocking read
@@ -112,7 +112,7 @@ func (s *Server) readCatalog(ctx context.Context, r *request, route catalogRoute
 // buildAnswer reads the catalog once. If the caller may not read all of it, buildAnswer reads the permitted parts.
 func (c *catalogRead) buildAnswer(ctx context.Context, filter *filter) (answer, error) {
 	decoded, index, err := c.readDecoded(ctx)
-	if denied := err; flat.CodeOf(denied) == kv.FailDenied && c.route.scope != namedService {
+	if denied := err; serve.CodeOf(denied) == kv.FailDenied && c.route.scope != namedService {
 		if c.spans, err = c.server.Catalog.ReadableSpans(ctx, c.caller, c.fresh); len(c.spans) == 0 {
 			return answer{}, cmp.Or(err, denied)
 		}

@@ -12,8 +12,6 @@ import (
 	"paxos/internal/kv"
 	"paxos/internal/store"
 	"paxos/internal/store/catalog"
-	"paxos/internal/store/flat"
-	"paxos/internal/store/query"
 )
 
 // A testNode is a client service with Consul's API and an in-memory store. n.expect(status, text, method, path, body)
@@ -187,14 +185,14 @@ func TestCatalogEnforcesRights(t *testing.T) {
 		"reader": {Span: kv.Prefix("_catalog/s/"), Access: kv.MayRead},
 	} {
 		root := store.Caller{Identity: kv.Identity{User: kv.Root}}
-		_, err := n.Store.Do(t.Context(), root, kv.GrantPermission{Role: role, Permission: p})
+		_, err := n.Store.DoWithRetries(t.Context(), root, kv.GrantPermission{Role: role, Permission: p})
 		n.must(err)
 	}
 	n.expect(403, `all keys from "_catalog/s/db/"`, "GET", "/v1/health/service/db", "", authHeader("ann")...)
 	n.expect(403, "", "PUT", registerPath, `{"name":"db","check":{"ttl":"1h","status":"passing"}}`,
 		authHeader("reader")...)
-	leases, err := n.Store.Ask(t.Context(), store.Caller{Identity: kv.Identity{User: kv.Root}}, flat.Linearizable,
-		&query.Query{Kind: query.Leases})
+	leases, err := n.Store.Ask(t.Context(), store.Caller{Identity: kv.Identity{User: kv.Root}}, store.Latest,
+		&store.Query{Kind: store.QueryLeases})
 	if err != nil || len(leases.Leases) != 1 {
 		t.Errorf("leases after a refused registration = %+v, %v; want only that of instance a", leases.Leases, err)
 	}

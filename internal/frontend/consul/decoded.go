@@ -6,10 +6,9 @@ import (
 
 	"paxos/internal/base/budget"
 	"paxos/internal/kv"
+	"paxos/internal/node/serve"
 	"paxos/internal/store"
 	"paxos/internal/store/catalog"
-	"paxos/internal/store/flat"
-	"paxos/internal/store/query"
 	"paxos/paxos"
 )
 
@@ -67,19 +66,19 @@ func (c *catalogRead) confirm(ctx context.Context, last *decodedCatalog) (kv.Rev
 	if c.server.Store.Revision() > last.revision+kv.Revision(last.version.keys) {
 		return 0, nil // the keys are fewer than the changes to examine
 	}
-	var a query.Answer
+	var a store.Answer
 	err := fitNonblocking(ctx, func() (err error) {
-		q := &query.Query{Kind: query.History, Span: c.spans[0], Revision: last.revision + 1}
+		q := &store.Query{Kind: store.QueryHistory, Span: c.spans[0], Revision: last.revision + 1}
 		a, err = c.server.Store.Ask(ctx, c.caller, c.fresh, q)
 		return err
 	})
-	switch code := flat.CodeOf(err); {
+	switch code := serve.CodeOf(err); {
 	case code == kv.FailCompacted || code == kv.FailDenied || code == store.ValueLost:
 		return 0, nil // a read of the keys either succeeds, or has the error that the caller expects
 	case err != nil || len(a.Events) > 0 || a.Next != a.Revision+1:
 		return 0, err
 	}
-	c.age = flat.AgeOf(&a)
+	c.age = a.Age()
 	c.server.advanceCatalog(last, a.Revision)
 	// The answer may be as large as if the keys had been read, so it needs the same room in the memory budget.
 	return a.Revision, fitNonblocking(ctx, func() error { return budget.TicketOf(ctx).WholeAnswer(last.bytes) })

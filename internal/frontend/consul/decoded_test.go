@@ -7,7 +7,6 @@ import (
 	"paxos/internal/frontend/edge"
 	"paxos/internal/kv"
 	"paxos/internal/store"
-	"paxos/internal/store/query"
 	"paxos/paxos"
 )
 
@@ -26,9 +25,9 @@ func TestWholeCatalogReadsSeeEveryChange(t *testing.T) {
 	n.expect(200, `{"web":["red"]}`, "GET", "/v1/catalog/services", "")
 }
 
-func readsKeys(_ store.Read, q *query.Query) bool { return q.Kind == query.Read }
+func readsKeys(_ store.Read, q *store.Query) bool { return q.Kind == store.QueryRead }
 
-func needsQuorum(read store.Read, _ *query.Query) bool { return read.Freshness == store.Freshness{} }
+func needsQuorum(read store.Read, _ *store.Query) bool { return read.Freshness == store.Freshness{} }
 
 func TestWholeCatalogIsReadAgainOnlyIfItMayHaveChanged(t *testing.T) {
 	n := newNode(t)
@@ -91,8 +90,8 @@ func TestWholeCatalogOfAnOldRevisionIsNotServed(t *testing.T) {
 	before := n.readIndex("catalog/services")
 	n.register("a", "new")
 	reads := 0
-	n.onQuery.Store(new(func(_ store.Read, q *query.Query) {
-		if q.Kind == query.Read {
+	n.onQuery.Store(new(func(_ store.Read, q *store.Query) {
+		if q.Kind == store.QueryRead {
 			if reads++; reads == 3 { // after the names of the keys, and the old catalog
 				n.afterRead.Store(new(func() error { return badRequest("the test ends the read") }))
 			}

@@ -4,7 +4,8 @@ import (
 	"context"
 
 	"paxos/internal/kv"
-	"paxos/internal/store/flat"
+	"paxos/internal/node/serve"
+	"paxos/internal/store"
 )
 
 // When a Consul session expires, nobody may take its locks for a while: that is the lock delay. Each locked key has two
@@ -20,11 +21,11 @@ import (
 func (s *Server) findDelays(ctx context.Context, r *request, d *draft) error {
 	for _, prefix := range d.deletedPrefixes {
 		guards, holders := kv.Leased.Span(treeSpan(prefix)), kv.Lasting.Span(treeSpan(prefix))
-		read, err := s.Store.Txn(ctx, r.caller, flat.Linearizable, kv.Txn{
+		read, err := s.Store.Txn(ctx, r.caller, store.Latest, kv.Txn{
 			If:   []kv.Compare{{Span: guards, Target: kv.TargetVersion, Relation: kv.Greater}}, // if there is a guard
 			Then: []kv.Op{rangeOp(guards), {Range: &kv.Range{Span: holders, KeysOnly: true}}},
 		})
-		if err != nil && flat.CodeOf(err) != kv.FailDenied { // deleting a tree needs only the right to write
+		if err != nil && serve.CodeOf(err) != kv.FailDenied { // deleting a tree needs only the right to write
 			return err
 		} else if !read.Succeeded {
 			continue

@@ -6,26 +6,26 @@ import (
 	"testing"
 	"time"
 
-	"paxos/internal/store/flat"
+	"paxos/internal/store"
 )
 
 // The query and the header Cache-Control decide how old an answer may be, normally and during an outage.
-// flat.CaughtUp allows any learner that has caught up at least once.
+// store.CaughtUp allows any learner that has caught up at least once.
 func TestFreshnessOfARequest(t *testing.T) {
-	seconds := func(maxAge, inOutage time.Duration) *flat.Freshness {
-		return &flat.Freshness{MaxAge: maxAge * time.Second, OutageAge: inOutage * time.Second}
+	seconds := func(maxAge, inOutage time.Duration) *store.Freshness {
+		return new(store.Within(maxAge*time.Second, inOutage*time.Second))
 	}
 	for _, c := range []struct {
 		query, cacheControl string
-		want                *flat.Freshness // nil for status 400
+		want                *store.Freshness // nil for status 400
 	}{
-		{"cached", "max-age=9", &flat.Linearizable},
-		{"consistent&max_stale=5s", "", &flat.Linearizable},
-		{"stale&max_stale=0", "", &flat.Linearizable},
-		{"stale&cached", "must-revalidate, max-age=9", &flat.Linearizable},
-		{"stale", "no-cache", &flat.CaughtUp},
-		{"stale&cached", "private, stale-if-error=9", &flat.CaughtUp},
-		{"max_stale=9223372036854775807ns", "", &flat.CaughtUp},
+		{"cached", "max-age=9", &store.Latest},
+		{"consistent&max_stale=5s", "", &store.Latest},
+		{"stale&max_stale=0", "", &store.Latest},
+		{"stale&cached", "must-revalidate, max-age=9", &store.Latest},
+		{"stale", "no-cache", &store.CaughtUp},
+		{"stale&cached", "private, stale-if-error=9", &store.CaughtUp},
+		{"max_stale=9223372036854775807ns", "", &store.CaughtUp},
 		{"max_stale=5s", "", seconds(5, 5)},
 		{"max_stale=5s&cached", "Max-Age=2,stale-if-error=9", seconds(2, 5)},
 		{"stale&consistent", "", nil},

@@ -10,8 +10,7 @@ import (
 	"paxos/internal/base/budget"
 	"paxos/internal/kv"
 	"paxos/internal/security/auditlog"
-	"paxos/internal/store/flat"
-	"paxos/internal/store/query"
+	"paxos/internal/store"
 )
 
 // annotationKeyBytes is how much longer an annotation's key may be than the name that it describes.
@@ -69,7 +68,7 @@ func (s *Server) getNames(ctx context.Context, r *request) (answer, error) {
 	}
 	var names []string
 	for keys := found.responses[0].KVs; len(keys) > 0; {
-		name, isFolder := query.FolderOf(kv.FlatName(keys[0].Key), r.name, r.separator)
+		name, isFolder := store.FolderOf(kv.FlatName(keys[0].Key), r.name, r.separator)
 		covered := 1
 		if isFolder {
 			covered = sort.Search(len(keys), func(i int) bool {
@@ -127,7 +126,7 @@ func (s *Server) executeOne(ctx context.Context, r *request, o operation) (answe
 		return answer{}, err
 	}
 	r.auditEntry.Verb, r.auditEntry.Keys = auditVerbs[o.Verb], []auditlog.Key{{Key: o.Key, Prefix: o.isTree()}}
-	result, err := s.execute(ctx, r, flat.Linearizable, []operation{o})
+	result, err := s.execute(ctx, r, store.Latest, []operation{o})
 	if err != nil {
 		return answer{}, err
 	}

@@ -14,7 +14,6 @@ import (
 	"paxos/internal/frontend/edge/edgetest"
 	"paxos/internal/kv"
 	"paxos/internal/store"
-	"paxos/internal/store/query"
 	"paxos/test/support/testutil"
 )
 
@@ -29,16 +28,16 @@ type testNode struct {
 	address string
 	client  *api.Client
 	kv      *api.KV
-	source  query.Source
+	source  store.Querier
 	// afterRead is called once, after the next read and before its caller has the answer.
 	afterRead atomic.Pointer[func() error]
 	// onQuery, unless it is nil, is called before each query.
-	onQuery atomic.Pointer[func(store.Read, *query.Query)]
+	onQuery atomic.Pointer[func(store.Read, *store.Query)]
 }
 
 func newNode(t *testing.T) *testNode {
 	n := &testNode{Node: edgetest.New(t), t: t}
-	n.source, n.Store.Source = n.Store.Source, n
+	n.source, n.Store.Querier = n.Store.Querier, n
 	n.server = New(n.Parts)
 	n.server.MinTTL = 500 * time.Millisecond
 	n.address = edgetest.Serve(t, n.server)
@@ -47,13 +46,13 @@ func newNode(t *testing.T) *testNode {
 	return n
 }
 
-// Query implements query.Source.
-func (n *testNode) Query(ctx context.Context, read store.Read, q *query.Query) (query.Answer, error) {
+// Query implements store.Querier.
+func (n *testNode) Query(ctx context.Context, read store.Read, q *store.Query) (store.Answer, error) {
 	if observe := n.onQuery.Load(); observe != nil {
 		(*observe)(read, q)
 	}
 	a, err := n.source.Query(ctx, read, q)
-	if q.Kind == query.Read {
+	if q.Kind == store.QueryRead {
 		if after := n.afterRead.Swap(nil); after != nil {
 			err = (*after)()
 		}
@@ -62,9 +61,9 @@ func (n *testNode) Query(ctx context.Context, read store.Read, q *query.Query) (
 }
 
 // countQueries returns how many of the queries during a call of do are selected.
-func (n *testNode) countQueries(selects func(store.Read, *query.Query) bool, do func()) int {
+func (n *testNode) countQueries(selects func(store.Read, *store.Query) bool, do func()) int {
 	var count atomic.Int32
-	n.onQuery.Store(new(func(read store.Read, q *query.Query) {
+	n.onQuery.Store(new(func(read store.Read, q *store.Query) {
 		if selects(read, q) {
 			count.Add(1)
 		}
@@ -152,7 +151,7 @@ func (n *testNode) createSession(options api.SessionEntry) string {
 // submit submits a command directly to the store, as another API would.
 func (n *testNode) submit(command any) kv.Result {
 	n.t.Helper()
-	result, err := n.Store.Do(n.t.Context(), store.Caller{}, command)
+	result, err := n.Store.DoWithRetries(n.t.Context(), store.Caller{}, command)
 	n.must(err)
 	return result
 }

@@ -11,7 +11,6 @@ import (
 	"paxos/internal/kv"
 	"paxos/internal/store"
 	"paxos/internal/store/catalog"
-	"paxos/internal/store/query"
 )
 
 // These tests concern the nodes of the catalog of services. A testNode is a client service with Consul's API.
@@ -146,7 +145,7 @@ func TestListsShowTheServicesThatAUserMayRead(t *testing.T) {
 	n.expect(200, "", "PUT", maintenancePath+"true", "")
 	authHeader := n.enableUsers()
 	for _, grant := range [][2]string{{"ann", "web/"}, {"ann", "w"}, {"ann", "cache/"}, {"bob", "secret/"}} {
-		_, err := n.Store.Do(t.Context(), store.Caller{Identity: kv.Identity{User: kv.Root}}, kv.GrantPermission{
+		_, err := n.Store.DoWithRetries(t.Context(), asRoot, kv.GrantPermission{
 			Role:       grant[0],
 			Permission: kv.Permission{Span: kv.Prefix("_catalog/s/" + grant[1]), Access: kv.MayReadWrite},
 		})
@@ -178,7 +177,7 @@ func TestCatalogRegisterAsksOneQuorum(t *testing.T) {
 	const body = `{"Node":"n","Address":"10.0.0.1","Service":{"Service":"web","Port":%d}}`
 	n.expect(200, "true", "PUT", externalPath, fmt.Sprintf(body, 80))
 	var reads []store.Read
-	n.onQuery.Store(new(func(read store.Read, _ *query.Query) { reads = append(reads, read) }))
+	n.onQuery.Store(new(func(read store.Read, _ *store.Query) { reads = append(reads, read) }))
 	n.expect(200, "true", "PUT", externalPath, fmt.Sprintf(body, 81))
 	if len(reads) != 2 || !needsQuorum(reads[0], nil) || reads[1].Consistency != store.Session || reads[1].Seen == 0 {
 		t.Errorf("reads = %+v, want a linearizable one, and then one of a state that is at least as new", reads)

@@ -11,9 +11,9 @@ import (
 
 	"paxos/client"
 	"paxos/internal/kv"
+	"paxos/internal/node/serve"
 	"paxos/internal/security/auditlog"
 	"paxos/internal/store"
-	"paxos/internal/store/flat"
 )
 
 // n.expect(status, text, method, path, body, header...) sends a request to a test node, and checks its status and that
@@ -67,8 +67,8 @@ func TestSessionBelongsToItsUserAndToRoot(t *testing.T) {
 		for _, command := range []any{kv.Revoke{ID: first}, kv.Revoke{ID: second}, kv.KeepAlive{ID: first},
 			kv.Txn{Then: []kv.Op{{Put: &kv.Put{Key: "app/x2", Lease: first}}}},
 			kv.Txn{Then: []kv.Op{deleteOp(kv.Span{Key: kv.OwnerKey("ann", first)})}}} {
-			_, err := n.Store.Do(t.Context(), store.Caller{Identity: kv.Identity{User: "bob"}}, command)
-			if flat.CodeOf(err) != kv.FailDenied {
+			_, err := n.Store.DoWithRetries(t.Context(), store.Caller{Identity: kv.Identity{User: "bob"}}, command)
+			if serve.CodeOf(err) != kv.FailDenied {
 				t.Errorf("bob's %T on ann's session through another API = %v, want it denied", command, err)
 			}
 		}
@@ -88,12 +88,12 @@ func TestAuditLogRecordsRequestedKeysAndVerdicts(t *testing.T) {
 	n := newNode(t)
 	authHeader := n.enableUsers()
 	var out logBuffer
-	n.Store.Writes.Audit = auditlog.New(&out, "client1", func(err error) { t.Error(err) })
+	n.Store.Audit = auditlog.New(&out, "client1", func(err error) { t.Error(err) })
 	n.call("PUT", "/v1/kv/locks/\u202e?flags=1", "v", authHeader("ann")...)
 	n.call("PUT", "/v1/kv/app/x?flags=1", "v", authHeader("ann")...)
 	n.call("DELETE", "/v1/kv/app/x?recurse", "", authHeader("reader")...)
 	n.call("PUT", "/v1/txn", txnOf("set", "app/x"))
-	n.must(n.Store.Writes.Audit.Close())
+	n.must(n.Store.Audit.Close())
 	want := []string{
 		`"verb":"put","keys":[{"key":"locks/\u202e"}],"verdict":"denied"`,
 		`"verb":"put","keys":[{"key":"app/x"}],"verdict":"ok"`,

@@ -6,7 +6,7 @@ import (
 
 	"paxos/internal/base/codec"
 	"paxos/internal/kv"
-	"paxos/internal/store/flat"
+	"paxos/internal/store"
 	"paxos/paxos"
 )
 
@@ -25,7 +25,7 @@ type searches struct {
 // be long.
 type searchID [sha256.Size]byte
 
-func searchIDOf(cluster paxos.ClusterID, w flat.Wait) searchID {
+func searchIDOf(cluster paxos.ClusterID, w store.Wait) searchID {
 	b := codec.PutUint(cluster[:], w.From)
 	for _, span := range w.Spans {
 		b = codec.PutBytes(codec.PutBytes(b, span.Key), span.End)

@@ -6,7 +6,6 @@ import (
 
 	"paxos/internal/kv"
 	"paxos/internal/store"
-	"paxos/internal/store/query"
 )
 
 func TestSearchesOfTheHistoryAreNotRepeated(t *testing.T) {
@@ -20,8 +19,8 @@ func TestSearchesOfTheHistoryAreNotRepeated(t *testing.T) {
 		return n.readIndex(fmt.Sprintf("kv/%s?recurse&wait=1ns&index=%d", prefix, index)) != fmt.Sprint(index)
 	}
 	n.expect(200, "true", "DELETE", "/v1/kv/b/goes", "")
-	searchesFromIndex := func(_ store.Read, q *query.Query) bool {
-		return q.Kind == query.History && q.Revision == index+1
+	searchesFromIndex := func(_ store.Read, q *store.Query) bool {
+		return q.Kind == store.QueryHistory && q.Revision == index+1
 	}
 	for _, want := range []int{2, 0} { // one query for the keys, and one for their annotations
 		got := n.countQueries(searchesFromIndex, func() {

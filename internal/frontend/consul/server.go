@@ -1,7 +1,7 @@
 // Package consul serves Consul's HTTP API for keys, sessions and services. docs/guides/consul.md and services.md list
 // the supported routes, and what differs from Consul.
 //
-// It is not a Consul agent, and has no state of its own: it reads and writes through internal/store/flat and
+// It is not a Consul agent, and has no state of its own: it reads and writes through internal/store and
 // internal/store/catalog. In this package a session is always a Consul session, never a client service's session in the
 // log.
 package consul
@@ -167,9 +167,9 @@ func (s *Server) serveHTTP(w http.ResponseWriter, r *http.Request) {
 	span := times.Begin()
 	a.write(w, times)
 	span.End(timing.Sending)
-	if summary := times.Summary(); s.Store.Writes.Slow.IsSlow(summary.Took) && q != nil && route.auditVerb != "" {
+	if summary := times.Summary(); s.Store.Slow.IsSlow(summary.Took) && q != nil && route.auditVerb != "" {
 		e := s.auditEntry(route, q, &a)
-		s.Store.Writes.ReportSlow(q.caller, summary, "consul", e.Verb, e.Keys...)
+		s.Store.ReportSlow(q.caller, summary, "consul", e.Verb, e.Keys...)
 	}
 	blocks := q != nil && (q.query.Has("index") || q.query.Has("hash"))
 	route.metrics.Answered(a.status, time.Since(begun), blocks)
@@ -183,7 +183,7 @@ func (s *Server) serve(ctx context.Context, route *route, r *request, body *edge
 	}
 	r.caller, r.auditEntry.Verb = r.peer.Origin(), route.auditVerb
 	r.caller.Unaudited, r.caller.Trace = true, storeio.TraceOf(r.header)
-	call := s.Store.NewCall(r.caller, r.credentials)
+	call := s.Store.NewAttempts(r.caller, r.credentials)
 	for call.Next(ctx) {
 		// A connection beyond the memory budget (a surplus one) may only keep sessions and checks alive. Next may have
 		// found room for it.
@@ -201,8 +201,8 @@ func (s *Server) serve(ctx context.Context, route *route, r *request, body *edge
 			a, call.Err = route.handle(ctx, r)
 		}
 	}
-	if s.Store.Writes.Audit != nil {
-		s.Store.Writes.AuditRequest(s.auditEntry(route, r, &a), call.Err)
+	if s.Store.Audit != nil {
+		s.Store.AuditRequest(s.auditEntry(route, r, &a), call.Err)
 	}
 	return a, call.Err
 }

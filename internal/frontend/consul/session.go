@@ -14,8 +14,8 @@ import (
 	"time"
 
 	"paxos/internal/kv"
+	"paxos/internal/store"
 	"paxos/internal/store/catalog"
-	"paxos/internal/store/flat"
 	"paxos/paxos"
 )
 
@@ -138,7 +138,7 @@ func isSessionID(text string) bool { return sessionIDForm.MatchString(text) }
 
 // newSessionID returns a UUID whose halves are the ids of two new leases.
 func newSessionID() string {
-	digits := flat.NewLeaseID().String() + flat.NewLeaseID().String()
+	digits := store.NewLeaseID().String() + store.NewLeaseID().String()
 	return strings.Join([]string{digits[:8], digits[8:12], digits[12:16], digits[16:20], digits[20:]}, "-")
 }
 

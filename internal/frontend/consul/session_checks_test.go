@@ -47,11 +47,12 @@ func (n *testNode) lockWith(key, body string, header ...string) (id string) {
 
 // expireChecks ends the lease of every check result, as if its TTL had passed.
 func (n *testNode) expireChecks() {
-	found, err := n.Store.Do(n.t.Context(), asRoot, kv.Flat{Txn: kv.Txn{Then: []kv.Op{rangeOp(catalog.Span(""))}}})
+	found, err := n.Store.DoWithRetries(n.t.Context(), asRoot,
+		kv.Flat{Txn: kv.Txn{Then: []kv.Op{rangeOp(catalog.Span(""))}}})
 	n.must(err)
 	for _, k := range found.Responses[0].KVs {
 		if k.Lease != 0 {
-			_, err := n.Store.Do(n.t.Context(), asRoot, kv.Revoke{ID: k.Lease})
+			_, err := n.Store.DoWithRetries(n.t.Context(), asRoot, kv.Revoke{ID: k.Lease})
 			n.must(err)
 		}
 	}
@@ -183,7 +184,7 @@ func TestSessionOfAnotherUserEndsWithItsCheck(t *testing.T) {
 		Permission: kv.Permission{Span: kv.Prefix(catalog.Prefix), Access: kv.MayReadWrite}})
 	authHeader := n.enableUsers()
 	for _, user := range []string{"ann", "bob"} {
-		_, err := n.Store.Do(t.Context(), asRoot, kv.GrantRole{User: user, Role: "services"})
+		_, err := n.Store.DoWithRetries(t.Context(), asRoot, kv.GrantRole{User: user, Role: "services"})
 		n.must(err)
 	}
 	n.expect(400, "--catalog-user", "PUT", "/v1/session/create", onServiceCheck, authHeader("ann")...)

@@ -12,7 +12,7 @@ import (
 
 	"paxos/internal/frontend/edge/edgetest"
 	"paxos/internal/kv"
-	"paxos/internal/store/flat"
+	"paxos/internal/store"
 )
 
 // A testNode is a client service with Consul's API, and n.kv is Consul's own client. n.expect(status, text, method,
@@ -147,7 +147,7 @@ func TestWriteDetectsChangesAfterItsRead(t *testing.T) {
 	a, b := n.createSession(api.SessionEntry{}), n.createSession(api.SessionEntry{})
 	c := n.createSession(api.SessionEntry{})
 	parts := *n.Parts // a second client service, because the first would queue the write behind the read
-	parts.Store = flat.New(n.Store.Options)
+	parts.Store = store.New(n.Store.Node, n.Store.Querier, n.Store.Reads)
 	other := &testNode{t: t, address: edgetest.Serve(t, New(&parts))}
 	putAfterNextRead := func(path, body string) {
 		n.afterRead.Store(new(func() error {

@@ -11,7 +11,6 @@ import (
 	"paxos/internal/kv"
 	"paxos/internal/node/serve"
 	"paxos/internal/store"
-	"paxos/internal/store/flat"
 )
 
 // A Consul session is stored as a lease, and an annotation that describes it. If it has a lock delay, it also has a
@@ -31,7 +30,7 @@ func (s *Server) createSession(ctx context.Context, r *request) (answer, error) 
 		return answer{}, err
 	}
 	for _, lease := range created.leases() {
-		if _, err := s.Store.Do(ctx, r.caller, kv.Grant{ID: lease, TTL: logTime(leaseTTL)}); err != nil {
+		if _, err := s.Store.DoWithRetries(ctx, r.caller, kv.Grant{ID: lease, TTL: logTime(leaseTTL)}); err != nil {
 			return answer{}, err
 		}
 		leaseTTL += time.Duration(options.LockDelay)
@@ -43,7 +42,7 @@ func (s *Server) createSession(ctx context.Context, r *request) (answer, error) 
 			puts = append(puts, kv.Op{Put: &kv.Put{Key: kv.OwnerKey(r.caller.User, lease), Lease: lease}})
 		}
 	}
-	_, err = s.Store.Do(ctx, r.caller, kv.Flat{Txn: kv.Txn{Then: puts}})
+	_, err = s.Store.DoWithRetries(ctx, r.caller, kv.Flat{Txn: kv.Txn{Then: puts}})
 	r.auditEntry.Subject = created.ID
 	return jsonAnswer(struct{ ID string }{created.ID}), err
 }
@@ -68,7 +67,7 @@ func (s *Server) findSession(ctx context.Context, r *request) (*session, error) 
 	if err := checkSessionID(r.name); err != nil {
 		return nil, err
 	}
-	found, err := s.readState(ctx, r, flat.Linearizable, []kv.Op{rangeOp(sessionSpan(r.name))})
+	found, err := s.readState(ctx, r, store.Latest, []kv.Op{rangeOp(sessionSpan(r.name))})
 	if err != nil {
 		return nil, err
 	}
@@ -101,10 +100,10 @@ func (s *Server) destroySession(ctx context.Context, r *request) (answer, error)
 		return jsonAnswer(true), err
 	}
 	for _, lease := range slices.Backward(found.leases()) {
-		switch _, err := s.Store.Do(ctx, r.caller, kv.Revoke{ID: lease}); {
-		case flat.CodeOf(err) == kv.FailDenied:
+		switch _, err := s.Store.DoWithRetries(ctx, r.caller, kv.Revoke{ID: lease}); {
+		case serve.CodeOf(err) == kv.FailDenied:
 			return answer{}, errNotOwner(r.caller)
-		case err != nil && flat.CodeOf(err) != kv.FailNoLease:
+		case err != nil && serve.CodeOf(err) != kv.FailNoLease:
 			return answer{}, err
 		}
 	}

@@ -13,7 +13,6 @@ import (
 	"paxos/internal/kv"
 	"paxos/internal/security/auditlog"
 	"paxos/internal/store"
-	"paxos/internal/store/flat"
 	"paxos/paxos"
 )
 
@@ -139,7 +138,7 @@ func (s *Server) putTxn(ctx context.Context, r *request) (answer, error) {
 		r.auditEntry.Keys = append(r.auditEntry.Keys,
 			auditlog.Key{Verb: auditVerbs[o.Verb], Key: o.Key, Prefix: o.isTree()})
 		if o.isWrite() {
-			fresh = flat.Linearizable
+			fresh = store.Latest
 		}
 	}
 	result, err := s.execute(ctx, r, fresh, operations)
@@ -160,9 +159,9 @@ func (s *Server) putTxn(ctx context.Context, r *request) (answer, error) {
 }
 
 // execute applies all operations or none. It repeats only an attempt that certainly had no effect.
-func (s *Server) execute(ctx context.Context, r *request, fresh flat.Freshness,
+func (s *Server) execute(ctx context.Context, r *request, fresh store.Freshness,
 	operations []operation) (result txnOutcome, _ error) {
-	err := flat.RetryConflicts(ctx, func() (err error) {
+	err := store.RetryConflicts(ctx, func() (err error) {
 		result, err = s.attempt(ctx, r, fresh, operations)
 		return err
 	})
@@ -174,9 +173,9 @@ func (s *Server) execute(ctx context.Context, r *request, fresh flat.Freshness,
 
 // attempt reads the keys that the operations need, and simulates the operations on a draft, an in-memory copy of those
 // keys. Then it writes the draft's changes, on condition that the keys are still as they were read. If they are not, it
-// returns flat.ErrConflict. If there is nothing to write, it only checks that the caller has the right to write. After
+// returns store.ErrConflict. If there is nothing to write, it only checks that the caller has the right to write. After
 // the write, it simulates the operations again, so that the results have the new revision.
-func (s *Server) attempt(ctx context.Context, r *request, fresh flat.Freshness,
+func (s *Server) attempt(ctx context.Context, r *request, fresh store.Freshness,
 	operations []operation) (txnOutcome, error) {
 	d, caller := newDraft(operations), r.caller
 	read, err := s.readRanges(ctx, r, fresh, slices.Concat(d.keyRanges(), d.treeRanges()))
@@ -209,7 +208,7 @@ func (s *Server) attempt(ctx context.Context, r *request, fresh flat.Freshness,
 	if err != nil {
 		return txnOutcome{}, err
 	} else if !written.Succeeded {
-		return txnOutcome{}, flat.ErrConflict
+		return txnOutcome{}, store.ErrConflict
 	}
 	d.revision = index(written.Revision)
 	if result, err = d.simulate(written.Responses); err != nil {

@@ -10,9 +10,9 @@ import (
 	"time"
 
 	"paxos/internal/kv"
+	"paxos/internal/node/serve"
 	"paxos/internal/store"
 	"paxos/internal/store/catalog"
-	"paxos/internal/store/flat"
 )
 
 // This file implements blocking reads (Consul's long polls) of the catalog of services. The request names an index, the
@@ -42,7 +42,8 @@ func (c *catalogRead) ranges(template kv.Range) (list []kv.Op) {
 }
 
 // readOnce reads the spans with the options of template, without waiting for a change. It fails if the node is cut off.
-func (c *catalogRead) readOnce(ctx context.Context, set *flat.WatchSet, template kv.Range) (found readResult, _ error) {
+func (c *catalogRead) readOnce(ctx context.Context, set *store.WatchSet,
+	template kv.Range) (found readResult, _ error) {
 	err := set.UnlessCutOff(ctx, func(ctx context.Context) (err error) {
 		found, err = c.server.readBlocking(ctx, c.request, c.fresh, c.ranges(template))
 		return err
@@ -73,7 +74,7 @@ func (c *catalogRead) read(ctx context.Context) (readResult, error) {
 		changed, err := c.await(ctx, set, validUpTo+1, found.revision)
 		// A node that is cut off gets no events. If a key is newer than the caller's answer, and the caller accepts
 		// stale data, answer with what this node can still read.
-		if store.IsCutOff(err) && found.newest > validUpTo && c.fresh != flat.Linearizable {
+		if store.IsCutOff(err) && found.newest > validUpTo && c.fresh != store.Latest {
 			return c.server.readNonblocking(ctx, c.request, c.fresh, c.ranges(kv.Range{}))
 		} else if err != nil {
 			return readResult{}, err
@@ -81,7 +82,7 @@ func (c *catalogRead) read(ctx context.Context) (readResult, error) {
 		if c.route.watchedValue != nil && knownDigest == nil {
 			if old, err := c.readOnce(ctx, set, kv.Range{Revision: validUpTo}); err == nil {
 				knownDigest = c.digest(old)
-			} else if flat.CodeOf(err) != kv.FailCompacted {
+			} else if serve.CodeOf(err) != kv.FailCompacted {
 				return readResult{}, err
 			}
 		}
@@ -104,17 +105,17 @@ func (c *catalogRead) read(ctx context.Context) (readResult, error) {
 // await waits for an event that concerns the route, at revision from or later. It reports false if the wait is over, or
 // the node stops. However short the wait, it examines all events up to the revision through, unless that takes longer
 // than historySearchTimeout.
-func (c *catalogRead) await(ctx context.Context, set *flat.WatchSet, from, through kv.Revision) (bool, error) {
+func (c *catalogRead) await(ctx context.Context, set *store.WatchSet, from, through kv.Revision) (bool, error) {
 	waitCtx, cancel := context.WithTimeout(ctx, max(time.Until(c.deadline), 0)+historySearchTimeout)
 	defer cancel()
 	defer context.AfterFunc(c.server.serveCtx, cancel)()
 	interest := catalog.Interest{Aspects: c.route.aspects, Node: c.nodeName()}
 	_, err := set.AwaitMatch(waitCtx, c.caller,
-		flat.Wait{Spans: c.spans, From: from, Matches: interest.Matches, Until: c.deadline, Through: through})
+		store.Wait{Spans: c.spans, From: from, Matches: interest.Matches, Until: c.deadline, Through: through})
 	switch {
 	case err == nil:
 		return true, nil
-	case errors.Is(err, flat.ErrNoMatch) || c.server.serveCtx.Err() != nil:
+	case errors.Is(err, store.ErrNoMatch) || c.server.serveCtx.Err() != nil:
 		return false, nil
 	case waitCtx.Err() != nil: // timed out: report a change, so that the caller's next read skips this history
 		return from <= through, ctx.Err()

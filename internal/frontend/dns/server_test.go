@@ -32,7 +32,7 @@ func newTestServer(t *testing.T) *testServer {
 	testutil.Must(t, errTCP, errUDP)
 	s := &testServer{Node: edgetest.New(t), t: t, ctx: t.Context()}
 	s.addresses = map[string]string{"tcp": tcp.Addr().String(), "udp": udp.LocalAddr().String()}
-	s.running.Go(func() { (&Server{s.Catalog, s.Log, s.Store.Writes.Budget.Memory}).Serve(s.ctx, tcp, udp) })
+	s.running.Go(func() { (&Server{s.Catalog, s.Log, s.Store.Budget.Memory}).Serve(s.ctx, tcp, udp) })
 	t.Cleanup(s.running.Wait)
 	return s
 }
@@ -152,7 +152,7 @@ func TestLargeAnswersAreTruncatedAndShuffled(t *testing.T) {
 func TestQueryOverMemoryBudgetGetsServerFailure(t *testing.T) {
 	s := newTestServer(t)
 	s.load()
-	s.Store.Writes.Budget.Memory.Resize(1)
+	s.Store.Budget.Memory.Resize(1)
 	if got := summarize(s.ask("udp", "A web.service.consul", 0)); got != "SERVFAIL" {
 		t.Errorf("answer = %s, want SERVFAIL", got)
 	}

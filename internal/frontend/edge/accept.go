@@ -91,7 +91,7 @@ func (p *Parts) Accept(ctx context.Context, l net.Listener, handle func(*Conn), 
 			return p.handshake(raw, first, protocols)
 		}
 	}
-	limits := httpio.ConnectionLimits{MaxOpen: p.Settings.MaxConnections, Budget: p.Store.Writes.Budget}
+	limits := httpio.ConnectionLimits{MaxOpen: p.Settings.MaxConnections, Budget: p.Store.Budget}
 	failed := func(err error) { p.Log.Printf("http: Accept error: %v", err) }
 	_ = httpio.AcceptEach(ctx, httpio.LimitConnections(l, limits), failed, func(raw net.Conn) {
 		limitSurplusLifetime(raw)

@@ -10,7 +10,7 @@ import (
 	"paxos/internal/base/budget"
 	"paxos/internal/kv"
 	"paxos/internal/node/serve"
-	"paxos/internal/store/flat"
+	"paxos/internal/store"
 )
 
 const (
@@ -40,7 +40,7 @@ func (b *Body) MayBeLarge() bool {
 }
 
 // Read returns the whole body. The error is a *serve.Error: the body has more than limit bytes, does not arrive in
-// time, or gets no memory from the budget in time (flat.RetryLimit).
+// time, or gets no memory from the budget in time (store.RetryLimit).
 func (b *Body) Read(limit int64) ([]byte, error) {
 	if b.done {
 		return nil, nil
@@ -53,7 +53,7 @@ func (b *Body) Read(limit int64) ([]byte, error) {
 	_ = control.SetReadDeadline(time.Now().Add(bodyTimeout)) // if this fails, so does the read
 	b.readStarted = true
 	t := budget.TicketOf(b.r.Context()) // the request's account in the memory budget
-	t.Patience = flat.RetryLimit
+	t.Patience = store.RetryLimit
 	in := budget.BodyReader{Ticket: t, In: io.LimitReader(b.r.Body, limit+1), Size: b.r.ContentLength}
 	body, err := in.ReadAll()
 	switch {

@@ -1,7 +1,7 @@
 // Package edge holds the code that the front ends for etcd's and Consul's APIs share: their access to the node, and the
 // accepting of their connections, with or without TLS.
 //
-// It implements no API itself: the packages etcd and consul do. They read and write through internal/store/flat.
+// It implements no API itself: the packages etcd and consul do. They read and write through internal/store.
 package edge
 
 import (
@@ -17,8 +17,8 @@ import (
 	"paxos/internal/base/metrics"
 	"paxos/internal/node/httpio"
 	"paxos/internal/security/tlsnet"
+	"paxos/internal/store"
 	"paxos/internal/store/catalog"
-	"paxos/internal/store/flat"
 	"paxos/internal/store/storeconfig"
 	"paxos/internal/store/storeio"
 	"paxos/paxos"
@@ -27,7 +27,7 @@ import (
 // Parts are the components of a client service that a front end uses.
 type Parts struct {
 	Settings *storeconfig.Settings
-	Store    *flat.Store
+	Store    *store.Store
 	Catalog  *catalog.Registry
 	Status   func() *Status   // never blocks; the result must not be modified
 	Identity *tlsnet.Identity // nil for no TLS
@@ -132,7 +132,7 @@ func (p *Parts) serveWithTicket(h http.Handler, w http.ResponseWriter, r *http.R
 	if r.ProtoMajor == 2 {
 		isUrgent := r.Method == http.MethodGet || r.URL.Path == "/v3/lease/keepalive" // only etcd's port has HTTP/2
 		call := budget.Hold{Caller: peer.Address, Urgent: isUrgent}
-		if !p.Store.Writes.Budget.TryOpen(&call, budget.CallBytes) {
+		if !p.Store.Budget.TryOpen(&call, budget.CallBytes) {
 			http.Error(w, budget.ErrBusy.Error(), http.StatusTooManyRequests)
 			return
 		}
@@ -140,7 +140,7 @@ func (p *Parts) serveWithTicket(h http.Handler, w http.ResponseWriter, r *http.R
 		link = &budget.Link{Cut: link.Cut}
 		w = timedStream{w, link}
 	}
-	t := p.Store.Writes.Budget.Ticket(r.Context(), peer.Address, link, BudgetWaitTimeout)
+	t := p.Store.Budget.Ticket(r.Context(), peer.Address, link, BudgetWaitTimeout)
 	t.Connection = peer.Connection
 	defer t.Release()
 	h.ServeHTTP(w, r.WithContext(&t))

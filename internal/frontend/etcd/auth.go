@@ -11,8 +11,6 @@ import (
 
 	"paxos/internal/kv"
 	"paxos/internal/store"
-	"paxos/internal/store/flat"
-	"paxos/internal/store/query"
 )
 
 // authService implements etcd's Auth service with the store's own users and roles.
@@ -23,7 +21,7 @@ type authService struct {
 
 // change submits a command that changes users, and returns the header for the response.
 func (s *authService) change(ctx context.Context, command any) (*pb.ResponseHeader, error) {
-	prepared, err := s.store.Writes.PrepareChange(command)
+	prepared, err := s.store.PrepareChange(command)
 	if err != nil {
 		return nil, statusOf(err)
 	}
@@ -35,8 +33,8 @@ func (s *authService) change(ctx context.Context, command any) (*pb.ResponseHead
 }
 
 // read asks a learner about users or roles.
-func (s *authService) read(ctx context.Context, kind query.Kind, name string) (query.Answer, error) {
-	return s.askLearner(ctx, flat.Linearizable, &query.Query{Kind: kind, Name: name})
+func (s *authService) read(ctx context.Context, kind store.QueryKind, name string) (store.Answer, error) {
+	return s.askLearner(ctx, store.Latest, &store.Query{Kind: kind, Name: name})
 }
 
 func (s *authService) Authenticate(ctx context.Context, r *pb.AuthenticateRequest) (*pb.AuthenticateResponse, error) {
@@ -56,7 +54,7 @@ func (s *authService) Authenticate(ctx context.Context, r *pb.AuthenticateReques
 
 // AuthStatus implements pb.AuthServer. A caller who is not a user is told only that users are enabled.
 func (s *authService) AuthStatus(ctx context.Context, _ *pb.AuthStatusRequest) (*pb.AuthStatusResponse, error) {
-	a, err := s.read(ctx, query.Status, "")
+	a, err := s.read(ctx, store.QueryStatus, "")
 	if errors.Is(err, rpctypes.ErrGRPCUserEmpty) || errors.Is(err, rpctypes.ErrGRPCPermissionDenied) {
 		return &pb.AuthStatusResponse{Header: s.header(s.store.Revision()), Enabled: true}, nil
 	}
@@ -69,7 +67,7 @@ func (s *authService) AuthEnable(ctx context.Context, _ *pb.AuthEnableRequest) (
 	header, err := s.change(ctx, store.EnableUsers())
 	// The store has one failure for a missing user root and for a root without its role. etcd has an error for each.
 	if errors.Is(err, rpctypes.ErrGRPCInvalidAuthMgmt) {
-		if _, err := s.read(ctx, query.User, kv.Root); err != nil {
+		if _, err := s.read(ctx, store.QueryUser, kv.Root); err != nil {
 			return nil, rpctypes.ErrGRPCRootUserNotExist
 		}
 		return nil, rpctypes.ErrGRPCRootRoleNotExist
@@ -125,12 +123,12 @@ func (s *authService) UserDelete(ctx context.Context, r *pb.AuthUserDeleteReques
 }
 
 func (s *authService) UserGet(ctx context.Context, r *pb.AuthUserGetRequest) (*pb.AuthUserGetResponse, error) {
-	a, err := s.read(ctx, query.User, r.Name)
+	a, err := s.read(ctx, store.QueryUser, r.Name)
 	return &pb.AuthUserGetResponse{Header: s.header(a.Revision), Roles: a.Names}, err
 }
 
 func (s *authService) UserList(ctx context.Context, _ *pb.AuthUserListRequest) (*pb.AuthUserListResponse, error) {
-	a, err := s.read(ctx, query.Users, "")
+	a, err := s.read(ctx, store.QueryUsers, "")
 	return &pb.AuthUserListResponse{Header: s.header(a.Revision), Users: a.Names}, err
 }
 
@@ -164,7 +162,7 @@ func (s *authService) RoleDelete(ctx context.Context, r *pb.AuthRoleDeleteReques
 }
 
 func (s *authService) RoleList(ctx context.Context, _ *pb.AuthRoleListRequest) (*pb.AuthRoleListResponse, error) {
-	a, err := s.read(ctx, query.Roles, "")
+	a, err := s.read(ctx, store.QueryRoles, "")
 	return &pb.AuthRoleListResponse{Header: s.header(a.Revision), Roles: a.Names}, err
 }
 
@@ -172,7 +170,7 @@ func (s *authService) RoleList(ctx context.Context, _ *pb.AuthRoleListRequest) (
 const accessOffset = 1
 
 func (s *authService) RoleGet(ctx context.Context, r *pb.AuthRoleGetRequest) (*pb.AuthRoleGetResponse, error) {
-	a, err := s.read(ctx, query.Role, r.Role)
+	a, err := s.read(ctx, store.QueryRole, r.Role)
 	if r.Role == kv.Root {
 		a.Permissions = []kv.Permission{{Span: kv.Span{End: "\x00"}, Access: kv.MayReadWrite}}
 	}

@@ -15,11 +15,11 @@ import (
 
 func TestOversizedAnswerIsRefusedWithAHintToPage(t *testing.T) {
 	m := newMember(t)
-	memory := m.Store.Writes.Budget.Memory
+	memory := m.Store.Budget.Memory
 	for i := range 10 {
 		m.put(fmt.Sprint(i), strings.Repeat("v", 100<<10))
 	}
-	m.Store.Writes.Budget.Resize(budget.Limits{Memory: 4 << 20})
+	m.Store.Budget.Resize(budget.Limits{Memory: 4 << 20})
 	if _, err := m.Range(m.ctx, allKeysRequest()); !strings.Contains(fmt.Sprint(err), "in pages") {
 		t.Errorf("Range = %v, want a hint to read in pages", err)
 	}
@@ -39,7 +39,7 @@ func TestLargeCallsWaitForRoomAndSmallOnesDoNot(t *testing.T) {
 	m, value := newMember(t), strings.Repeat("v", 300<<10)
 	m.put("k", value)
 	w := m.watch(m.ctx)
-	blocker := &budget.Hold{Account: m.Store.Writes.Budget.Memory}
+	blocker := &budget.Hold{Account: m.Store.Budget.Memory}
 	blocker.Force(1 << 30)
 	w.create(&pb.WatchCreateRequest{Key: []byte("k"), StartRevision: 2})
 	var calls sync.WaitGroup
@@ -66,7 +66,7 @@ func TestConnectionKeepsRoomForACallAndForRenewals(t *testing.T) {
 	m := newMember(t)
 	leases := pb.NewLeaseClient(m.conn)
 	id := must(leases.LeaseGrant(m.ctx, &pb.LeaseGrantRequest{TTL: 600})).ID
-	(&budget.Hold{Account: m.Store.Writes.Budget.Open}).Force(1 << 30)
+	(&budget.Hold{Account: m.Store.Budget.Open}).Force(1 << 30)
 	renewals := must(leases.LeaseKeepAlive(m.ctx))
 	testutil.Must(t, renewals.Send(&pb.LeaseKeepAliveRequest{ID: id}), errorOf(renewals.Recv()))
 	m.put("k", "v")

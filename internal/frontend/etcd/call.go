@@ -58,7 +58,7 @@ const (
 // openCall returns a call that must be closed. It fails at once if the budget has no memory for the call, because a
 // waiting call would use that memory too.
 func (s *Server) openCall(ctx context.Context, m *method, stream grpc.ServerStream) (*budgetedCall, error) {
-	c, b := &budgetedCall{ServerStream: stream, server: s, method: m, conn: connectionOf(ctx)}, &s.store.Writes.Budget
+	c, b := &budgetedCall{ServerStream: stream, server: s, method: m, conn: connectionOf(ctx)}, &s.store.Budget
 	maxWait := edge.BudgetWaitTimeout
 	if m.ClientStreams {
 		maxWait = budget.Forever
@@ -95,7 +95,7 @@ func (s *Server) openCall(ctx context.Context, m *method, stream grpc.ServerStre
 
 // reserve reserves the memory of the open call, and reports whether it did.
 func (c *budgetedCall) reserve(peer *edge.Peer, bytes int64) bool {
-	b, m := &c.server.store.Writes.Budget, c.method
+	b, m := &c.server.store.Budget, c.method
 	// A surplus connection was accepted beyond the budget. It may only probe, renew leases, and log in for that.
 	if !m.urgent && peer.IsSurplus() && m.StreamName != "Authenticate" {
 		return false
@@ -114,7 +114,7 @@ func (c *budgetedCall) identify() bool {
 
 // reportIfSlow passes a slow call to the slow log.
 func (c *budgetedCall) reportIfSlow() {
-	node, summary := c.server.store.Writes.Node, c.ticket.Timing.Summary()
+	node, summary := c.server.store.Node, c.ticket.Timing.Summary()
 	if !node.Slow.IsSlow(summary.Took) {
 		return
 	}
@@ -190,7 +190,7 @@ func (c *budgetedCall) RecvMsg(v any) error {
 	}
 	t := &c.ticket
 	if c.method.ClientStreams { // the call's own ticket belongs to the goroutine that sends
-		t = new(c.server.store.Writes.Budget.Ticket(t.Context, c.caller, &budget.Link{Cut: c.conn.abort},
+		t = new(c.server.store.Budget.Ticket(t.Context, c.caller, &budget.Link{Cut: c.conn.abort},
 			budget.Forever))
 		defer t.Release()
 	}

@@ -9,7 +9,7 @@ import (
 	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
 
 	"paxos/internal/frontend/edge"
-	"paxos/internal/store/flat"
+	"paxos/internal/store"
 )
 
 // clusterService implements etcd's Cluster service. Its members are the client services that offer etcd's API. A member
@@ -22,7 +22,7 @@ type clusterService struct {
 // MemberList implements pb.ClusterServer. Unless --etcd-advertise is given, this member's URL is the one under which
 // the caller has reached it.
 func (s *clusterService) MemberList(ctx context.Context, r *pb.MemberListRequest) (*pb.MemberListResponse, error) {
-	if _, err := s.askStatus(ctx, freshnessIf(!r.Linearizable, flat.Serializable)); err != nil {
+	if _, err := s.askStatus(ctx, freshnessIf(!r.Linearizable, store.Serializable)); err != nil {
 		return nil, err
 	}
 	out := &pb.MemberListResponse{Header: s.header(0)}

@@ -147,7 +147,7 @@ func (s *Server) readUnary(r *http.Request, body *edge.Body) (io.Reader, error) 
 			return nil, rpctypes.ErrGRPCRequestTooManyRequests
 		}
 		proof := peer.Credentials(cmp.Or(r.Header.Get("Grpc-Metadata-Token"), r.Header.Get("Authorization")))
-		if call := s.store.NewCall(peer.Origin(), proof); !call.Next(r.Context()) {
+		if call := s.store.NewAttempts(peer.Origin(), proof); !call.Next(r.Context()) {
 			return nil, errorOf(&call)
 		}
 	}
@@ -175,7 +175,7 @@ func (s *Server) reserveUntil(ctx context.Context) func(bytes int64) bool {
 	caller := budget.TicketOf(ctx).Caller()
 	return func(bytes int64) bool {
 		held := &budget.Hold{Caller: caller}
-		ok := s.store.Writes.Budget.TryOpen(held, bytes)
+		ok := s.store.Budget.TryOpen(held, bytes)
 		context.AfterFunc(ctx, held.Release) // only now, because ctx may have ended already
 		return ok
 	}

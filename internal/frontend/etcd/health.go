@@ -10,7 +10,7 @@ import (
 	"strings"
 	"time"
 
-	"paxos/internal/store/flat"
+	"paxos/internal/store"
 )
 
 // probeTimeout is how long the read of a health check may take.
@@ -25,16 +25,16 @@ type healthCheck struct {
 }
 
 func (s *Server) addHealthRoutes(mux *http.ServeMux) {
-	read := func(fresh flat.Freshness) func(context.Context) error {
+	read := func(fresh store.Freshness) func(context.Context) error {
 		return func(ctx context.Context) error { return s.probe(ctx, fresh) }
 	}
 	pass := func(context.Context) error { return nil }
-	serializable := healthCheck{"serializable_read", read(flat.Serializable)}
+	serializable := healthCheck{"serializable_read", read(store.Serializable)}
 	mux.HandleFunc("GET /health", s.getHealth)
 	for root, checks := range map[string][]healthCheck{
 		"/livez": {serializable},
 		// A member keeps no data that could be corrupt, and is never a learner in etcd's sense.
-		"/readyz": {{"data_corruption", pass}, serializable, {"linearizable_read", read(flat.Linearizable)},
+		"/readyz": {{"data_corruption", pass}, serializable, {"linearizable_read", read(store.Latest)},
 			{"non_learner", pass}},
 	} {
 		mux.Handle("GET "+root, runChecks(checks...))
@@ -45,8 +45,8 @@ func (s *Server) addHealthRoutes(mux *http.ServeMux) {
 }
 
 // probe tries a read, and returns its error in etcd's wording.
-func (s *Server) probe(ctx context.Context, fresh flat.Freshness) error {
-	if fresh == flat.Linearizable && s.Status().Leader == "" {
+func (s *Server) probe(ctx context.Context, fresh store.Freshness) error {
+	if fresh == store.Latest && s.Status().Leader == "" {
 		return errRaftNoLeader
 	}
 	ctx, cancel := context.WithTimeout(ctx, probeTimeout)
@@ -59,7 +59,7 @@ func (s *Server) probe(ctx context.Context, fresh flat.Freshness) error {
 
 func (s *Server) getHealth(w http.ResponseWriter, r *http.Request) {
 	query, reason, code := r.URL.Query(), "", http.StatusOK
-	if err := s.probe(r.Context(), freshnessIf(query.Get("serializable") == "true", flat.Serializable)); err != nil {
+	if err := s.probe(r.Context(), freshnessIf(query.Get("serializable") == "true", store.Serializable)); err != nil {
 		reason = err.Error()
 	} else if s.store.IsFull() && !slices.Contains(query["exclude"], "NOSPACE") {
 		reason = "ALARM NOSPACE"

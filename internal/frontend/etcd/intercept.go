@@ -17,7 +17,6 @@ import (
 
 	"paxos/internal/security/auditlog"
 	"paxos/internal/store"
-	"paxos/internal/store/flat"
 )
 
 // metadataValue returns the first value of a key in a call's metadata, or "".
@@ -175,19 +174,19 @@ const unnamedCertificate = "/"
 
 // newCall returns a call of the store with the credentials of a gRPC call. Its Next method identifies the user, and
 // reports whether to attempt the operation, or attempt it again.
-func (s *Server) newCall(ctx context.Context) flat.Call {
+func (s *Server) newCall(ctx context.Context) store.Attempts {
 	origin, proof := credentials(ctx)
 	if proof == (store.Credentials{}) && s.Settings.EtcdTLS.Authorities != "" { // every caller has a certificate
 		proof.Certificate = unnamedCertificate
 	}
-	if s.store.Writes.Audit != nil {
+	if s.store.Audit != nil {
 		origin.Trace = traceOf(ctx)
 	}
-	return s.store.NewCall(origin, proof)
+	return s.store.NewAttempts(origin, proof)
 }
 
 // errorOf returns the error of a call in etcd's form, or nil.
-func errorOf(call *flat.Call) error {
+func errorOf(call *store.Attempts) error {
 	switch {
 	case call.Err == nil:
 		return nil
@@ -200,7 +199,7 @@ func errorOf(call *flat.Call) error {
 }
 
 // namesNoUser reports whether a call has failed because its certificate, although valid, is not that of a user.
-func namesNoUser(call *flat.Call) bool {
+func namesNoUser(call *store.Attempts) bool {
 	return call.Proof.Certificate != "" && store.IsUnauthenticated(call.Err)
 }
 

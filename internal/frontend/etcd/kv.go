@@ -12,12 +12,11 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	"paxos/internal/kv"
-	"paxos/internal/store/flat"
-	"paxos/internal/store/query"
+	"paxos/internal/store"
 )
 
 // kvService implements etcd's KV service. Its calls of the store run in a loop: call.Next identifies the user
-// (call.By), and reports whether to attempt the operation, or attempt it again. A flat.Freshness says how current a
+// (call.By), and reports whether to attempt the operation, or attempt it again. A store.Freshness says how current a
 // read must be.
 type kvService struct {
 	*Server
@@ -25,7 +24,7 @@ type kvService struct {
 }
 
 // txn executes a transaction with the credentials of the gRPC call in ctx.
-func (s *Server) txn(ctx context.Context, fresh flat.Freshness, t kv.Txn) (result kv.Result, err error) {
+func (s *Server) txn(ctx context.Context, fresh store.Freshness, t kv.Txn) (result kv.Result, err error) {
 	call := s.newCall(ctx)
 	for call.Next(ctx) {
 		result, call.Err = s.store.Txn(ctx, call.By, fresh, t)
@@ -37,13 +36,13 @@ func (s *Server) txn(ctx context.Context, fresh flat.Freshness, t kv.Txn) (resul
 func (s *Server) submit(ctx context.Context, command any) (result kv.Result, err error) {
 	call := s.newCall(ctx)
 	for call.Next(ctx) {
-		result, call.Err = s.store.Do(ctx, call.By, command)
+		result, call.Err = s.store.DoWithRetries(ctx, call.By, command)
 	}
 	return result, errorOf(&call)
 }
 
 // askLearner sends a query to a learner with the credentials of the gRPC call in ctx.
-func (s *Server) askLearner(ctx context.Context, fresh flat.Freshness, q *query.Query) (a query.Answer, err error) {
+func (s *Server) askLearner(ctx context.Context, fresh store.Freshness, q *store.Query) (a store.Answer, err error) {
 	call := s.newCall(ctx)
 	for call.Next(ctx) {
 		a, call.Err = s.store.Ask(ctx, call.By, fresh, q)
@@ -52,19 +51,19 @@ func (s *Server) askLearner(ctx context.Context, fresh flat.Freshness, q *query.
 }
 
 // write is like txn, but first checks the size of the request.
-func (s *Server) write(ctx context.Context, request proto.Message, fresh flat.Freshness, t kv.Txn) (kv.Result, error) {
+func (s *Server) write(ctx context.Context, request proto.Message, fresh store.Freshness, t kv.Txn) (kv.Result, error) {
 	if proto.Size(request) > s.requestLimits.bytes {
 		return kv.Result{}, rpctypes.ErrGRPCRequestTooLarge
 	}
 	return s.txn(ctx, fresh, t)
 }
 
-// freshnessIf returns fresh if a read is serializable, and else flat.Linearizable.
-func freshnessIf(serializable bool, fresh flat.Freshness) flat.Freshness {
+// freshnessIf returns fresh if a read is serializable, and else store.Latest.
+func freshnessIf(serializable bool, fresh store.Freshness) store.Freshness {
 	if serializable {
 		return fresh
 	}
-	return flat.Linearizable
+	return store.Latest
 }
 
 // serveRange serves the method Range. It encodes the answer straight from the store's keys.
@@ -78,7 +77,7 @@ func (s *Server) serveRange(_ any, stream grpc.ServerStream) error {
 		return err
 	}
 	reserveForParts(ctx)
-	a, err := s.askLearner(ctx, freshnessIf(r.Serializable, flat.PreferCaughtUp), query.Range(keyRange))
+	a, err := s.askLearner(ctx, freshnessIf(r.Serializable, store.PreferCaughtUp), store.RangeQuery(keyRange))
 	if err != nil {
 		return err
 	}
@@ -90,7 +89,7 @@ func (s *kvService) Put(ctx context.Context, r *pb.PutRequest) (*pb.PutResponse,
 	if err != nil {
 		return nil, err
 	}
-	result, err := s.write(ctx, r, flat.Linearizable, kv.Txn{Then: []kv.Op{{Put: put}}})
+	result, err := s.write(ctx, r, store.Latest, kv.Txn{Then: []kv.Op{{Put: put}}})
 	if err != nil {
 		return nil, err
 	}
@@ -102,7 +101,7 @@ func (s *kvService) DeleteRange(ctx context.Context, r *pb.DeleteRangeRequest) (
 	if err != nil {
 		return nil, err
 	}
-	result, err := s.txn(ctx, flat.Linearizable, kv.Txn{Then: []kv.Op{{Delete: remove}}})
+	result, err := s.txn(ctx, store.Latest, kv.Txn{Then: []kv.Op{{Delete: remove}}})
 	if err != nil {
 		return nil, err
 	}
@@ -114,7 +113,7 @@ func (s *kvService) Txn(ctx context.Context, r *pb.TxnRequest) (*pb.TxnResponse,
 	if err != nil {
 		return nil, err
 	}
-	result, err := s.write(ctx, r, freshnessIf(isSerializable(r), flat.PreferCaughtUp), *t)
+	result, err := s.write(ctx, r, freshnessIf(isSerializable(r), store.PreferCaughtUp), *t)
 	if err != nil {
 		return nil, err
 	}
@@ -149,14 +148,14 @@ func (s *kvService) RangeStream(r *pb.RangeRequest, stream pb.KV_RangeStreamServ
 	}
 	ctx := stream.Context()
 	if keyRange.Selects() { // etcd accepts a sort target without a sort order
-		a, err := s.askLearner(ctx, freshnessIf(r.Serializable, flat.PreferCaughtUp), query.Range(keyRange))
+		a, err := s.askLearner(ctx, freshnessIf(r.Serializable, store.PreferCaughtUp), store.RangeQuery(keyRange))
 		if err != nil {
 			return err
 		}
 		response := rangeResponse(s.header(a.Revision), keyRange, &a.Responses[0])
 		return stream.Send(&pb.RangeStreamResponse{RangeResponse: response})
 	}
-	return s.eachPage(ctx, freshnessIf(r.Serializable, flat.PreferCaughtUp), *keyRange, func(p *page) error {
+	return s.eachPage(ctx, freshnessIf(r.Serializable, store.PreferCaughtUp), *keyRange, func(p *page) error {
 		chunk := rangeResponse(nil, keyRange, &kv.Response{KVs: p.KVs})
 		if p.last {
 			chunk.Header, chunk.More, chunk.Count = s.header(p.revision), p.More, int64(p.Count)
@@ -181,29 +180,30 @@ const (
 
 // eachPage reads a range in the order of its keys, page by page at one revision. Only the first page needs to be as
 // current as fresh says, and only it counts the keys. The later pages name its revision.
-func (s *Server) eachPage(ctx context.Context, fresh flat.Freshness, keyRange kv.Range, visit func(*page) error) error {
+func (s *Server) eachPage(ctx context.Context, fresh store.Freshness, keyRange kv.Range,
+	visit func(*page) error) error {
 	var p page
 	for remaining, keys := keyRange.Limit, firstPageKeys; !p.last; {
 		if keyRange.Limit = keys; remaining > 0 {
 			keyRange.Limit = min(keys, remaining)
 		}
 		p.KVs = nil
-		a, err := s.askLearner(ctx, fresh, query.Range(&keyRange))
+		a, err := s.askLearner(ctx, fresh, store.RangeQuery(&keyRange))
 		if err != nil {
 			return err
 		}
 		got := &a.Responses[0]
 		if p.revision == 0 {
 			p.revision, p.Count = a.Revision, got.Count
-			keyRange.Revision, keyRange.NoCount, fresh = cmp.Or(keyRange.Revision, a.Revision), true, flat.Serializable
+			keyRange.Revision, keyRange.NoCount, fresh = cmp.Or(keyRange.Revision, a.Revision), true, store.Serializable
 		}
 		p.KVs, p.More, p.last = got.KVs, got.More, !got.More || remaining == len(got.KVs)
 		if err := visit(&p); err != nil {
 			return err
 		}
 		if !p.last {
-			keyRange.Key, remaining = query.After(got.KVs[len(got.KVs)-1].Key), max(remaining-len(got.KVs), 0)
-			keys = max(1, min(pageGrowth*keys, len(got.KVs)*defaultRequestBytes/query.ResponsesSize(a.Responses)))
+			keyRange.Key, remaining = store.KeyAfter(got.KVs[len(got.KVs)-1].Key), max(remaining-len(got.KVs), 0)
+			keys = max(1, min(pageGrowth*keys, len(got.KVs)*defaultRequestBytes/store.ResponsesSize(a.Responses)))
 		}
 	}
 	return nil

@@ -71,7 +71,7 @@ func TestBadInputHasEtcdsOwnErrors(t *testing.T) {
 // The store keeps its own locks under keys that etcd's clients may use too. Neither must see or delete the other's.
 func TestReservedPrefixesAreOrdinaryKeysForEtcd(t *testing.T) {
 	m := newMember(t)
-	held := must(m.Store.Do(m.ctx, store.Caller{}, kv.Acquire{Name: "x", TTL: 60000})).Place
+	held := must(m.Store.Do(m.ctx, store.Call{}, kv.Acquire{Name: "x", TTL: 60000})).Place
 	want := []string{"a\xff", "elections/x", held.Key, "values/1"}
 	for _, name := range want {
 		m.put(name, "v")
@@ -84,7 +84,7 @@ func TestReservedPrefixesAreOrdinaryKeysForEtcd(t *testing.T) {
 	if !slices.Equal(got, want) || deleted != 4 {
 		t.Errorf("keys = %q, of which %d were deleted; want %q, all deleted", got, deleted, want)
 	}
-	must(m.Store.Do(m.ctx, store.Caller{}, kv.Release{Name: "x", Token: held.Token}))
+	must(m.Store.Do(m.ctx, store.Call{}, kv.Release{Name: "x", Token: held.Token}))
 }
 
 func TestEachOperationOfATransactionHasItsRevision(t *testing.T) {

@@ -10,7 +10,7 @@ import (
 	"google.golang.org/grpc/status"
 
 	"paxos/internal/frontend/edge"
-	"paxos/internal/store/flat"
+	"paxos/internal/store"
 	"paxos/paxos"
 )
 
@@ -108,7 +108,7 @@ func (s *maintenanceService) MoveLeader(ctx context.Context, r *pb.MoveLeaderReq
 		return nil, status.Errorf(codes.FailedPrecondition, "%s stands for no running proposer: name another member, "+
 			"or run as many proposers as members", l.members[at].ID)
 	}
-	ctx, cancel := context.WithTimeout(ctx, flat.RetryLimit)
+	ctx, cancel := context.WithTimeout(ctx, store.RetryLimit)
 	defer cancel()
 	if err := s.Proposers.HandOver(ctx, l.leader, successor); err != nil {
 		// After Unavailable, clientv3 would repeat the call and hide the cause.

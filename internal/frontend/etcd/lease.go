@@ -12,8 +12,7 @@ import (
 	"google.golang.org/grpc"
 
 	"paxos/internal/kv"
-	"paxos/internal/store/flat"
-	"paxos/internal/store/query"
+	"paxos/internal/store"
 	"paxos/paxos"
 )
 
@@ -38,7 +37,7 @@ type leaseService struct {
 func newLeaseService(s *Server) *leaseService {
 	service := &leaseService{Server: s}
 	// Clear a high bit, so that counting never reaches 2^63, where etcd's ids become negative.
-	service.lastID.Store(uint64(flat.NewLeaseID()) &^ (1 << 61))
+	service.lastID.Store(uint64(store.NewLeaseID()) &^ (1 << 61))
 	return service
 }
 
@@ -50,7 +49,7 @@ func (s *leaseService) LeaseGrant(ctx context.Context, r *pb.LeaseGrantRequest) 
 	grant := kv.Grant{ID: cmp.Or(kv.LeaseID(r.ID), kv.LeaseID(s.lastID.Add(1))), TTL: paxos.LogTime(ttl * second)}
 	result, err := s.submit(ctx, grant)
 	if r.ID == 0 && errors.Is(err, rpctypes.ErrGRPCLeaseExist) { // a caller has chosen that id
-		grant.ID = flat.NewLeaseID()
+		grant.ID = store.NewLeaseID()
 		result, err = s.submit(ctx, grant)
 	}
 	if err != nil {
@@ -136,8 +135,8 @@ func (s *leaseService) renew(stream pb.Lease_LeaseKeepAliveServer, ids []kv.Leas
 
 func (s *leaseService) LeaseTimeToLive(ctx context.Context,
 	r *pb.LeaseTimeToLiveRequest) (*pb.LeaseTimeToLiveResponse, error) {
-	a, err := s.askLearner(ctx, flat.Linearizable,
-		&query.Query{Kind: query.Lease, Lease: kv.LeaseID(r.ID), LeaseKeys: r.Keys})
+	a, err := s.askLearner(ctx, store.Latest,
+		&store.Query{Kind: store.QueryLease, Lease: kv.LeaseID(r.ID), LeaseKeys: r.Keys})
 	if err != nil {
 		return nil, err
 	}
@@ -160,7 +159,7 @@ func (s *Server) serveLeases(_ any, stream grpc.ServerStream) error {
 	if err := stream.RecvMsg(&pb.LeaseLeasesRequest{}); err != nil {
 		return err
 	}
-	a, err := s.askLearner(stream.Context(), flat.Linearizable, &query.Query{Kind: query.Leases})
+	a, err := s.askLearner(stream.Context(), store.Latest, &store.Query{Kind: store.QueryLeases})
 	if err != nil {
 		return err
 	}

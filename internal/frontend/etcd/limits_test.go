@@ -40,7 +40,7 @@ func TestGatewayAuthenticatesBeforeItReadsTheBody(t *testing.T) {
 	enableUsers(m.ctx, pb.NewAuthClient(m.conn))
 	m.request("POST", "/v3/kv/range", `{"key":"aw=="}`) // makes the member notice that users are enabled
 	body := `{"key":"aw==","value":"` + strings.Repeat("A", 1<<20) + `"}`
-	blocker := &budget.Hold{Account: m.Store.Writes.Budget.Memory}
+	blocker := &budget.Hold{Account: m.Store.Budget.Memory}
 	blocker.Force(1 << 30) // fills the budget: reading the body would wait, and then fail with "too many requests"
 	if _, answer := m.request("POST", "/v3/kv/put", body); !strings.Contains(answer, "user name is empty") {
 		t.Error(answer)

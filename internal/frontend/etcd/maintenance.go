@@ -11,8 +11,6 @@ import (
 	"paxos/client/api"
 	"paxos/internal/kv"
 	"paxos/internal/store"
-	"paxos/internal/store/flat"
-	"paxos/internal/store/query"
 	"paxos/paxos"
 )
 
@@ -29,28 +27,28 @@ type maintenanceService struct {
 // requireRoot fails unless the caller has all rights. It checks that by listing the roles, which only such a caller may
 // do.
 func (s *Server) requireRoot(ctx context.Context) error {
-	_, err := s.askLearner(ctx, flat.Serializable, &query.Query{Kind: query.Roles})
+	_, err := s.askLearner(ctx, store.Serializable, &store.Query{Kind: store.QueryRoles})
 	return err
 }
 
 // askStatus asks a learner for the revision and size of the state. As in etcd, any caller with a valid certificate may
 // read them. Learners answer only users, so if the certificate names no user, this node asks as root.
-func (s *Server) askStatus(ctx context.Context, fresh flat.Freshness) (a query.Answer, _ error) {
+func (s *Server) askStatus(ctx context.Context, fresh store.Freshness) (a store.Answer, _ error) {
 	call := s.newCall(ctx)
 	ask := func() {
 		for call.Next(ctx) {
-			a, call.Err = s.store.Ask(ctx, call.By, fresh, &query.Query{})
+			a, call.Err = s.store.Ask(ctx, call.By, fresh, &store.Query{})
 		}
 	}
 	if ask(); namesNoUser(&call) {
-		call = s.store.NewCall(store.Caller{Unaudited: true}, store.Credentials{Certificate: kv.Root})
+		call = s.store.NewAttempts(store.Caller{Unaudited: true}, store.Credentials{Certificate: kv.Root})
 		ask()
 	}
 	return a, errorOf(&call)
 }
 
 func (s *maintenanceService) Status(ctx context.Context, _ *pb.StatusRequest) (*pb.StatusResponse, error) {
-	a, err := s.askStatus(ctx, flat.Serializable)
+	a, err := s.askStatus(ctx, store.Serializable)
 	if err != nil {
 		return nil, err
 	}
@@ -112,7 +110,7 @@ func (s *Server) alarms() []*pb.AlarmMember {
 }
 
 func (s *maintenanceService) Alarm(ctx context.Context, r *pb.AlarmRequest) (*pb.AlarmResponse, error) {
-	a, err := s.askStatus(ctx, flat.Serializable)
+	a, err := s.askStatus(ctx, store.Serializable)
 	if err != nil {
 		return nil, err
 	}
@@ -137,7 +135,7 @@ func (s *maintenanceService) Defragment(ctx context.Context, _ *pb.DefragmentReq
 
 // HashKV implements pb.MaintenanceServer. The learner returns the hash in Answer.Number.
 func (s *maintenanceService) HashKV(ctx context.Context, r *pb.HashKVRequest) (*pb.HashKVResponse, error) {
-	a, err := s.askLearner(ctx, flat.Linearizable, &query.Query{Kind: query.Hash, Revision: revisionOf(r.Revision)})
+	a, err := s.askLearner(ctx, store.Latest, &store.Query{Kind: store.QueryHash, Revision: revisionOf(r.Revision)})
 	if err != nil {
 		return nil, err
 	}

@@ -29,7 +29,7 @@ func newLargeMember(t *testing.T) *member {
 // RequireReservations, it fails the test if a load is not covered by the memory budget.
 func TestRangeReservesBeforeItLoads(t *testing.T) {
 	m := newLargeMember(t)
-	disk, memory := storetest.MoveValues(t, m.Reader), m.Store.Writes.Budget.Memory
+	disk, memory := storetest.MoveValues(t, m.Reader), m.Store.Budget.Memory
 	k, end := []byte("k"), []byte("l")
 	sorted := &pb.RangeRequest{Key: k, RangeEnd: end, Limit: 1, SortTarget: pb.RangeRequest_VALUE}
 	for r, want := range map[*pb.RangeRequest]int{
@@ -45,7 +45,7 @@ func TestRangeReservesBeforeItLoads(t *testing.T) {
 			t.Errorf("%v: %d loads, and a value of %d bytes; want %d loads", r, loads, size, want)
 		}
 	}
-	m.Store.Writes.Budget.Resize(budget.Limits{Memory: 24 << 20})
+	m.Store.Budget.Resize(budget.Limits{Memory: 24 << 20})
 	for _, r := range []*pb.RangeRequest{allKeysRequest(), sorted} {
 		if _, err := m.Range(m.ctx, r); status.Code(err) != codes.InvalidArgument || disk.Loads() > 0 {
 			t.Errorf("%v, which exceeds the budget, got %v; want InvalidArgument and no loads", r, err)
@@ -101,7 +101,7 @@ func TestWatchOfARevisionLargerThanMemory(t *testing.T) {
 	}
 	const allBytes = 2 * diskKeys * diskValueBytes
 	storetest.MoveValues(t, m.Reader)
-	memory, w := m.Store.Writes.Budget.Memory, m.watch(m.ctx)
+	memory, w := m.Store.Budget.Memory, m.watch(m.ctx)
 	memory.Resize(4 << 20)
 	r := &pb.WatchCreateRequest{Key: []byte("k"), RangeEnd: []byte("l"), PrevKv: true, Fragment: true}
 	w.create(r)

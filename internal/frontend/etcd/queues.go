@@ -13,8 +13,7 @@ import (
 	"go.etcd.io/etcd/server/v3/etcdserver/api/v3lock/v3lockpb"
 
 	"paxos/internal/kv"
-	"paxos/internal/store/flat"
-	"paxos/internal/store/query"
+	"paxos/internal/store"
 )
 
 // etcd's services Lock and Election use the same keys as clientv3/concurrency, so that programs which use either
@@ -48,7 +47,7 @@ func createdAt(key string, revision kv.Revision) []kv.Compare {
 // returns the place, and the store's revision at that time.
 func (s *Server) acquire(ctx context.Context, name []byte, put kv.Put) (kv.KeyValue, kv.Revision, error) {
 	if put.Lease == 0 {
-		granted, err := s.submit(ctx, kv.Grant{ID: flat.NewLeaseID(), TTL: sessionTTL})
+		granted, err := s.submit(ctx, kv.Grant{ID: store.NewLeaseID(), TTL: sessionTTL})
 		if err != nil {
 			return kv.KeyValue{}, 0, err
 		}
@@ -58,7 +57,7 @@ func (s *Server) acquire(ctx context.Context, name []byte, put kv.Put) (kv.KeyVa
 	ownKey := kv.Span{Key: put.Key}
 	read := kv.Op{Range: &kv.Range{Span: ownKey}}
 	sameValue := kv.Compare{Span: ownKey, Target: kv.TargetValue, Value: put.Value}
-	result, err := s.txn(ctx, flat.Linearizable,
+	result, err := s.txn(ctx, store.Latest,
 		kv.Txn{If: []kv.Compare{sameValue}, Then: []kv.Op{read}, Else: []kv.Op{{Put: &put}, read}})
 	var place kv.KeyValue
 	if err == nil {
@@ -71,7 +70,7 @@ func (s *Server) acquire(ctx context.Context, name []byte, put kv.Put) (kv.KeyVa
 		cleanupCtx, cancel := context.WithTimeout(context.WithoutCancel(ctx), dequeueTimeout)
 		defer cancel()
 		// If that fails, the place ends with its lease.
-		_, _ = s.txn(cleanupCtx, flat.Linearizable, kv.Txn{Then: []kv.Op{{Delete: &kv.Delete{Span: ownKey}}}})
+		_, _ = s.txn(cleanupCtx, store.Latest, kv.Txn{Then: []kv.Op{{Delete: &kv.Delete{Span: ownKey}}}})
 	}
 	return place, result.Revision, err
 }
@@ -83,7 +82,7 @@ func (s *Server) awaitTurn(ctx context.Context, queue kv.Span, place *kv.KeyValu
 		Filter: kv.Filter{MaxCreate: place.Create - 1}}
 	check := kv.Txn{If: createdAt(place.Key, place.Create), Then: []kv.Op{{Range: before}}}
 	for {
-		now, err := s.txn(ctx, flat.Linearizable, check)
+		now, err := s.txn(ctx, store.Latest, check)
 		switch {
 		case err != nil:
 			return 0, err
@@ -138,7 +137,7 @@ func (s *electionService) asLeader(ctx context.Context, leader *v3electionpb.Lea
 		return kv.Result{}, errNoLeaderKey
 	}
 	key := kv.FlatKey(string(leader.Key))
-	return s.txn(ctx, flat.Linearizable, kv.Txn{If: createdAt(key, upperBound(leader.Rev)), Then: []kv.Op{op(key)}})
+	return s.txn(ctx, store.Latest, kv.Txn{If: createdAt(key, upperBound(leader.Rev)), Then: []kv.Op{op(key)}})
 }
 
 func (s *electionService) Proclaim(ctx context.Context,
@@ -164,7 +163,7 @@ func (s *electionService) Resign(ctx context.Context,
 func (s *electionService) leaderAt(ctx context.Context, name []byte,
 	revision kv.Revision) (*v3electionpb.LeaderResponse, error) {
 	first := &kv.Range{Span: queueSpan(name), Limit: 1, Revision: revision, Sort: kv.Sort{By: kv.SortByCreate}}
-	a, err := s.askLearner(ctx, freshnessIf(revision != 0, flat.Serializable), query.Range(first))
+	a, err := s.askLearner(ctx, freshnessIf(revision != 0, store.Serializable), store.RangeQuery(first))
 	if err != nil {
 		return nil, err
 	}

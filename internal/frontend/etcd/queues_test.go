@@ -76,7 +76,7 @@ func TestObserversThatAreNeverReadUseBoundedMemory(t *testing.T) {
 	for range 600 {
 		must(stalled.Observe(m.ctx, request))
 	}
-	testutil.Until(t, "the observers have used up their memory share", m.Store.Writes.Budget.Memory.HasWaiters)
+	testutil.Until(t, "the observers have used up their memory share", m.Store.Budget.Memory.HasWaiters)
 	for range 50 {
 		must(must(e.Observe(m.ctx, request)).Recv())
 	}

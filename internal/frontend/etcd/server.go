@@ -1,7 +1,7 @@
 // Package etcd answers etcd's v3 API: gRPC, and on the same port the JSON gateway, /health, /version and /metrics.
 // docs/guides/etcd.md says what is answered, and what differs from etcd.
 //
-// It keeps no keys and repeats no call. It converts a request to one of internal/store/flat, and converts the result or
+// It keeps no keys and repeats no call. It converts a request to one of internal/store, and converts the result or
 // error to what etcd would return. A member is a client service with this front end, and never an acceptor.
 package etcd
 
@@ -33,7 +33,6 @@ import (
 	"paxos/internal/frontend/edge"
 	"paxos/internal/node/httpio"
 	"paxos/internal/store"
-	"paxos/internal/store/flat"
 	"paxos/paxos"
 )
 
@@ -72,7 +71,7 @@ type Server struct {
 	// Proposers is nil if the store has no cluster. Set it before Serve.
 	Proposers Proposers
 
-	store         *flat.Store
+	store         *store.Store
 	memberID      uint64
 	requestLimits requestLimits
 	grpc          *grpc.Server

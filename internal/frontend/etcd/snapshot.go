@@ -15,7 +15,6 @@ import (
 	"paxos/internal/disk/etcddb"
 	"paxos/internal/disk/scratch"
 	"paxos/internal/store"
-	"paxos/internal/store/flat"
 )
 
 // blobBytes is how many bytes of a snapshot one message carries.
@@ -29,7 +28,7 @@ func (s *maintenanceService) Snapshot(_ *pb.SnapshotRequest, stream pb.Maintenan
 	for call.Next(stream.Context()) {
 		source, call.Err = s.store.FindExport(stream.Context(), call.By)
 	}
-	if errors.Is(call.Err, flat.ErrNoState) {
+	if errors.Is(call.Err, store.ErrNoState) {
 		return status.Error(codes.FailedPrecondition, call.Err.Error())
 	} else if call.Err != nil {
 		return errorOf(&call)
@@ -58,7 +57,7 @@ func (s *maintenanceService) fillSnapshot(ctx context.Context, db *etcddb.Writer
 		return err
 	}
 	defer t.DropAnswer()
-	state, err := s.store.OpenState(ctx, by, source)
+	state, err := s.store.Reads.OpenState(ctx, by, source)
 	if err != nil {
 		return err
 	}

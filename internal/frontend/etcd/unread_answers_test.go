@@ -26,7 +26,7 @@ func TestClientThatNeverReadsUsesBoundedMemoryAndBlocksNoOthers(t *testing.T) {
 		keyRange := &pb.RangeRequest{Key: []byte("k"), RangeEnd: []byte("z")[:i%2]}
 		testutil.Must(t, must(stalled.NewStream(ctx, &grpc.StreamDesc{}, pb.KV_Range_FullMethodName)).SendMsg(keyRange))
 	}
-	memory := m.Store.Writes.Budget.Memory
+	memory := m.Store.Budget.Memory
 	testutil.Until(t, "further calls wait", memory.HasWaiters)
 	must(m.Range(m.ctx, allKeysRequest()))
 	held := (liveBytes() - before) >> 20

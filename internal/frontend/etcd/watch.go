@@ -16,8 +16,6 @@ import (
 	"paxos/internal/kv"
 	"paxos/internal/node/serve"
 	"paxos/internal/store"
-	"paxos/internal/store/flat"
-	"paxos/internal/store/query"
 )
 
 const (
@@ -44,7 +42,7 @@ type watchStream struct {
 	*Server
 	stream         pb.Watch_WatchServer
 	call           *budgetedCall // the call that stream wraps
-	set            *flat.WatchSet
+	set            *store.WatchSet
 	watchers       map[int64]*watcher
 	nextID         int64
 	sent           int         // bytes of events in this call of sendNext
@@ -57,7 +55,7 @@ type watchStream struct {
 }
 
 type watcher struct {
-	*flat.Watcher
+	*store.Watcher
 	createdAt     kv.Revision // the store's revision when the watcher was created
 	wantsProgress bool
 	idle          bool // the watcher had no event since the last call of notifyIdleWatchers
@@ -161,7 +159,7 @@ func (w *watchStream) create(ctx context.Context, r *pb.WatchCreateRequest) erro
 	case r.WatchId != 0 && w.watchers[r.WatchId] != nil:
 		return w.refuse("mvcc: duplicate watch ID provided on the WatchStream")
 	}
-	watch := flat.Watch{ID: r.WatchId, Span: kv.FlatSpan(kv.Span{Key: key, End: end}),
+	watch := store.Watch{ID: r.WatchId, Span: kv.FlatSpan(kv.Span{Key: key, End: end}),
 		From: kv.Revision(r.StartRevision), Prev: r.PrevKv, InParts: r.Fragment,
 		NoPuts:    slices.Contains(r.Filters, pb.WatchCreateRequest_NOPUT),
 		NoDeletes: slices.Contains(r.Filters, pb.WatchCreateRequest_NODELETE)}
@@ -208,11 +206,11 @@ func (w *watchStream) cancel(target *watcher, r *pb.WatchResponse) error {
 }
 
 // deliver sends the events of a delivery, or cancels its watcher if the delivery holds an error.
-func (w *watchStream) deliver(d *flat.Delivery) error {
+func (w *watchStream) deliver(d *store.Delivery) error {
 	target := w.watchers[d.Watcher.ID]
 	if e, ok := errors.AsType[*serve.Error](d.Err); ok && e.Code == kv.FailCompacted {
 		r := &pb.WatchResponse{CompactRevision: int64(store.CompactedOf(e))}
-		if e.Hint == flat.HintInParts {
+		if e.Hint == store.HintInParts {
 			r.CancelReason = e.Detail + "; " + e.Hint
 		}
 		return w.cancel(target, r)
@@ -255,7 +253,7 @@ func (w *watchStream) sendEvents(target *watcher, revision kv.Revision, events [
 		if w.fragmentRevision = 0; r.fragment {
 			w.fragmentRevision = revision
 		}
-		w.sent += query.EventsSize(r.events)
+		w.sent += store.EventsSize(r.events)
 		events, target.idle, w.highestSent = events[n:], false, max(w.highestSent, revision)
 		if err := w.stream.SendMsg(&r); err != nil {
 			return err

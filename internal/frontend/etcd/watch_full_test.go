@@ -64,7 +64,7 @@ func TestStreamsThatAreNeverReadUseBoundedMemoryAndBlockNoOthers(t *testing.T) {
 		testutil.Must(t, must(pb.NewWatchClient(stalled).Watch(m.ctx)).Send(
 			&pb.WatchRequest{RequestUnion: &pb.WatchRequest_CreateRequest{CreateRequest: history}}))
 	}
-	testutil.Until(t, "the streams have used up their memory share", m.Store.Writes.Budget.Memory.HasWaiters)
+	testutil.Until(t, "the streams have used up their memory share", m.Store.Budget.Memory.HasWaiters)
 	for range 50 {
 		other := m.watch(m.ctx)
 		other.create(history)

@@ -56,7 +56,7 @@ func TestGatewayAnswersOverWebSockets(t *testing.T) {
 func TestUnfinishedRequestOverAWebSocketHoldsBudget(t *testing.T) {
 	const size = 200 << 10
 	m := newMember(t)
-	b := m.Store.Writes.Budget
+	b := m.Store.Budget
 	for path, account := range map[string]*budget.Account{"/v3/kv/put": b.Memory, "/v3/watch": b.Open} {
 		conn := must(websocket.Dial("ws://"+m.address+path, "", "http://"+m.address))
 		testutil.Must(t, websocket.Message.Send(conn, `{"key":"`+strings.Repeat("a", size)))

@@ -182,7 +182,7 @@ func (b *getBatch) findLocally(local LocalFinder) (ok bool) {
 func (s *getStream) queryOne(b *getBatch) {
 	get := &b.gets[0]
 	var a keyAnswer
-	get.err = a.find(&b.ticket, s.keys.Feed.Source, b.read, kv.Range{Span: kv.Span{Key: get.key}})
+	get.err = a.find(&b.ticket, s.keys.store, b.read, kv.Range{Span: kv.Span{Key: get.key}})
 	get.found, b.source = a.found, a.source
 	if store.IsUnauthenticated(get.err) {
 		s.stream.Caller.Refuse()

@@ -37,9 +37,7 @@ import (
 	"paxos/internal/session"
 	"paxos/internal/store"
 	"paxos/internal/store/catalog"
-	"paxos/internal/store/flat"
 	"paxos/internal/store/learners"
-	"paxos/internal/store/logins"
 	"paxos/internal/store/storeconfig"
 	"paxos/internal/store/storetest"
 	"paxos/learner"
@@ -221,13 +219,14 @@ func startNode(t testing.TB, book *addressBook, id paxos.NodeID, flags ...string
 	switch s.Role {
 	case paxos.LearnerRole:
 		p.Reader = store.NewReader(p.Shared, role.Machine.(unlimitedMachine).Machine)
-		p.Logins = logins.New(p.Shared, p.Reader)
+		p.Logins = store.NewLoginCache(p.Shared, p.Reader)
 	case paxos.ClientRole:
 		p.Learners = learners.New(p.Shared, n.hub, n.hub.Dialer, nil)
-		p.Store, p.Logins = store.New(p.Shared, p.Learners), logins.New(p.Shared, p.Learners)
+		p.Store = store.New(p.Shared, p.Learners, p.Learners)
+		p.Logins = p.Store.Logins
 		p.Store.Applied = role.Session.Applied
 		p.Catalog = catalog.New(catalog.Options{Settings: s, Address: func() string { return address },
-			Store: flat.New(flat.Options{Writes: p.Store, Source: p.Learners, Logins: p.Logins})})
+			Store: p.Store})
 	}
 	n.server = New(endpoint, role, links, p)
 	n.routeServer = routes.New(endpoint, role, links, routes.Port{Frontend: n.server, EndLife: end, Version: "test",

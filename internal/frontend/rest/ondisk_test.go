@@ -14,8 +14,6 @@ import (
 	"paxos/internal/kv"
 	"paxos/internal/node/httpio"
 	"paxos/internal/store"
-	"paxos/internal/store/flat"
-	"paxos/internal/store/query"
 	"paxos/internal/store/storetest"
 	"paxos/test/support/testutil"
 )
@@ -45,7 +43,7 @@ func newDiskLearner(t *testing.T) *diskLearner {
 }
 
 func (l *diskLearner) execute(command any) kv.Revision {
-	done, err := flat.New(flat.Options{Writes: l.store}).Do(l.t.Context(), store.Caller{}, command)
+	done, err := l.store.DoWithRetries(l.t.Context(), store.Caller{}, command)
 	testutil.Must(l.t, err)
 	return done.Revision
 }
@@ -94,8 +92,8 @@ func TestReadsReserveAndLoadOnlyWhatTheyReturn(t *testing.T) {
 	}
 	ticket := l.store.Budget.Ticket(t.Context(), "test", nil, budget.Forever)
 	l.disk.RequireReservations(t, l.store.Budget.Memory)
-	page := query.Page{Range: kv.Range{Span: kv.Prefix("k")}, Bytes: 1 << 20}
-	result, _, err := page.Read(&ticket, l.Feed.Source, store.Read{})
+	page := store.Page{Range: kv.Range{Span: kv.Prefix("k")}, Bytes: 1 << 20}
+	result, _, err := page.Read(&ticket, l.store, store.Read{})
 	if err != nil || !result.More || len(result.KVs) != l.disk.Loads() || result.KVs[0].Value != diskValue {
 		t.Errorf("the page has %d keys, error %v; want one load for each, and More", len(result.KVs), err)
 	}

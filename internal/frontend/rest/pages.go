@@ -13,7 +13,6 @@ import (
 	"paxos/internal/kvjson"
 	"paxos/internal/node/httpio"
 	"paxos/internal/store"
-	"paxos/internal/store/query"
 	"paxos/internal/store/storeio"
 	"paxos/paxos"
 )
@@ -38,7 +37,7 @@ func (k *keyReader) replyRange(c *gin.Context, span kv.Span) error {
 	request.NoCount = request.Page.Count != 0 // the first page has counted the keys already
 	return replyPage(c, pageHandler{
 		read: func(bytes int) (kv.RangeResult, store.Source, error) {
-			return query.Page{Range: request.Range, Bytes: bytes}.Read(c.Request.Context(), k.Feed.Source, read)
+			return store.Page{Range: request.Range, Bytes: bytes}.Read(c.Request.Context(), k.store, read)
 		},
 		format: func(page kv.RangeResult, source store.Source) any {
 			return rangeJSON(request, page, storeio.WriteSource(c.Writer.Header(), source))
@@ -80,7 +79,7 @@ func replyPage(c *gin.Context, h pageHandler) error {
 	ctx, ticket := c.Request.Context(), httpio.TicketOf(c)
 	err := ticket.Fit(ctx, func() error {
 		available, _ := ticket.Room()
-		limit := max(available/query.PageDivisor, budget.LargeBytes)
+		limit := max(available/store.PageDivisor, budget.LargeBytes)
 		page, source, err := h.read(int(min(limit, pageBytes)))
 		if err != nil {
 			return err

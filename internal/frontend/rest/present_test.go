@@ -17,7 +17,6 @@ import (
 	"paxos/internal/kv"
 	"paxos/internal/node/serve"
 	"paxos/internal/store"
-	"paxos/internal/store/flat"
 	"paxos/internal/store/storetest"
 	"paxos/test/support/testutil"
 )
@@ -175,8 +174,8 @@ func TestWatchOfInitialKeysSurvivesALearnerFailure(t *testing.T) {
 		testutil.Must(t, workload.Run(ctx, 10))
 	}}
 	// The mirror takes the initial keys in the watch's own goroutine, so the learner stops between two pages.
-	stream, err := w.client.server.relay.Feed.Subscribe(ctx, flat.Subscription{
-		Watch: store.Watch{Span: kv.Prefix(storetest.MirroredPrefix), Initial: true},
+	stream, err := w.client.server.relay.store.Subscribe(ctx, store.Subscription{
+		Watch: store.Watch{Span: kv.Prefix(storetest.MirroredPrefix)}, Initial: true,
 	})
 	testutil.Must(t, err)
 	err = stream.Follow(ctx, m)

@@ -12,7 +12,6 @@ import (
 	"paxos/internal/kv"
 	"paxos/internal/node/httpio"
 	"paxos/internal/store"
-	"paxos/internal/store/query"
 	"paxos/internal/store/storeio"
 	"paxos/paxos"
 )
@@ -30,7 +29,7 @@ func (s *stateReader) PostQuery(c *gin.Context) error {
 	if err != nil {
 		return err
 	}
-	q, err := query.ReadQuery(body)
+	q, err := store.ReadQuery(body)
 	if err == nil { // limit only the number of operations; KeyBytes and ValueBytes admit any size
 		limits := kv.Limits{KeyBytes: len(body), ValueBytes: kv.MaxValue,
 			Operations: max(s.Node.Settings.MaxOperations, kv.MaxSplitSpans)}
@@ -51,7 +50,7 @@ func (s *stateReader) PostQuery(c *gin.Context) error {
 	httpio.WhileWorking(c, period, func() {
 		// The query reserves memory for its answer. If there is no room, Fit waits for it and repeats the query.
 		err = t.Fit(ctx, func() error {
-			a, err := query.Learner{Reader: s.reader, Encodes: true}.Query(ctx, read, q)
+			a, err := s.reader.QueryToEncode(ctx, read, q)
 			if err == nil {
 				b, source = a.Append(nil), a.Source
 			}

@@ -14,7 +14,6 @@ import (
 	"paxos/internal/security/tlsnet"
 	"paxos/internal/store"
 	"paxos/internal/store/learners"
-	"paxos/internal/store/query"
 	"paxos/internal/store/storetest"
 	"paxos/paxos"
 )
@@ -32,7 +31,7 @@ func TestQueryOutlastsTimeoutWhileLearnerSignalsProgress(t *testing.T) {
 	engine.POST("/query", func(c *gin.Context) {
 		_, _ = io.Copy(io.Discard, c.Request.Body)
 		httpio.WhileWorking(c, timeout/16, func() { <-time.After(2 * timeout) })
-		_, _ = c.Writer.Write((&query.Answer{Revision: 7}).Append(nil))
+		_, _ = c.Writer.Write((&store.Answer{Revision: 7}).Append(nil))
 	})
 	learner := httptest.NewServer(engine)
 	defer learner.Close()
@@ -40,7 +39,7 @@ func TestQueryOutlastsTimeoutWhileLearnerSignalsProgress(t *testing.T) {
 	s.Settings.Learners, s.Settings.RequestTimeout = []string{"learner1"}, time.Second
 	c := learners.New(s.Node, oneAddress(learner.Listener.Addr().String()), tlsnet.Dialer{}, nil)
 	defer c.Close()
-	if a, err := c.Query(t.Context(), store.Read{Timeout: timeout}, &query.Query{}); err != nil || a.Revision != 7 {
+	if a, err := c.Query(t.Context(), store.Read{Timeout: timeout}, &store.Query{}); err != nil || a.Revision != 7 {
 		t.Errorf("Query = %+v, %v; want revision 7", a, err)
 	}
 }

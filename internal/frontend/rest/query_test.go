@@ -10,7 +10,6 @@ import (
 	"paxos/client"
 	"paxos/internal/kv"
 	"paxos/internal/store"
-	"paxos/internal/store/query"
 	"paxos/test/support/testutil"
 )
 
@@ -18,8 +17,8 @@ import (
 func TestBadQueriesAreRefused(t *testing.T) {
 	t.Parallel()
 	w := newTestCluster(t, "--request-timeout=10s")
-	put := query.Query{Kind: query.Read, Txn: kv.Flat{Txn: kv.Txn{Then: []kv.Op{{Put: &kv.Put{Key: "k"}}}}}}
-	future := query.Range(&kv.Range{Span: kv.Span{Key: "k"}, Revision: 99})
+	put := store.Query{Kind: store.QueryRead, Txn: kv.Flat{Txn: kv.Txn{Then: []kv.Op{{Put: &kv.Put{Key: "k"}}}}}}
+	future := store.RangeQuery(&kv.Range{Span: kv.Span{Key: "k"}, Revision: 99})
 	for name, c := range map[string]struct {
 		path, body string
 		status     int
@@ -52,18 +51,18 @@ func TestQueryNeedsTheRightsToItsKeys(t *testing.T) {
 	g.mustRequest(t, "PUT /kv/k", secretText)
 	learner, k := g.learner.withTLS(g.authority.Client()), kv.Span{Key: "k"}
 	for name, c := range map[string]struct {
-		q              *query.Query
+		q              *store.Query
 		reader, writer int
 	}{
-		"a key":          {query.Range(&kv.Range{Span: k}), 200, 403},
-		"its annotation": {query.Range(&kv.Range{Span: kv.Lasting.Span(k)}), 200, 403},
-		"its history":    {&query.Query{Kind: query.History, Span: k, Revision: 1}, 200, 403},
-		"all history":    {&query.Query{Kind: query.Feed, Revision: 1}, 200, 200},
-		"a checksum":     {&query.Query{Kind: query.Hash}, 403, 403},
-		"all users":      {&query.Query{Kind: query.Users}, 403, 403},
-		"all roles":      {&query.Query{Kind: query.Roles}, 403, 403},
-		"a user":         {&query.Query{Kind: query.User, Name: "writer"}, 403, 200},
-		"a role":         {&query.Query{Kind: query.Role, Name: "reader"}, 200, 403},
+		"a key":          {store.RangeQuery(&kv.Range{Span: k}), 200, 403},
+		"its annotation": {store.RangeQuery(&kv.Range{Span: kv.Lasting.Span(k)}), 200, 403},
+		"its history":    {&store.Query{Kind: store.QueryHistory, Span: k, Revision: 1}, 200, 403},
+		"all history":    {&store.Query{Kind: store.QueryFeed, Revision: 1}, 200, 200},
+		"a checksum":     {&store.Query{Kind: store.QueryHash}, 403, 403},
+		"all users":      {&store.Query{Kind: store.QueryUsers}, 403, 403},
+		"all roles":      {&store.Query{Kind: store.QueryRoles}, 403, 403},
+		"a user":         {&store.Query{Kind: store.QueryUser, Name: "writer"}, 403, 200},
+		"a role":         {&store.Query{Kind: store.QueryRole, Name: "reader"}, 200, 403},
 	} {
 		r, b := learner.call(t, http.MethodPost, "/query", c.q.Append(nil))
 		wantProblem(t, name+" for nobody", r, b, http.StatusUnauthorized)
@@ -88,7 +87,7 @@ func TestSortAndFilterAreAllowedOnlyInQueries(t *testing.T) {
 		if streamed == nil || !strings.Contains(streamed.Error(), "a sort or a filter") {
 			t.Errorf("a command with the range %+v got %v, want a refusal", r, streamed)
 		}
-		_, err := w.client.server.parts.Learners.Query(t.Context(), store.Read{}, query.Range(&r))
+		_, err := w.client.server.parts.Learners.Query(t.Context(), store.Read{}, store.RangeQuery(&r))
 		testutil.Must(t, err)
 	}
 }

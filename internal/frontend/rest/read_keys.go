@@ -14,15 +14,13 @@ import (
 	"paxos/internal/kvjson"
 	"paxos/internal/node/httpio"
 	"paxos/internal/store"
-	"paxos/internal/store/flat"
-	"paxos/internal/store/query"
 	"paxos/internal/store/storeio"
 )
 
 // keyReader answers the reads of keys, and of the store's append-only log of values.
 type keyReader struct {
 	*storeio.Endpoint
-	Feed    *flat.Store // serves the watches; its Source answers the queries
+	store   *store.Store
 	Watches *store.WatchLimit
 }
 
@@ -54,7 +52,7 @@ func (k *keyReader) GetRead(c *gin.Context) error {
 }
 
 // GetWatch answers GET /watch.
-func (k *keyReader) GetWatch(c *gin.Context) error { return k.ServeWatch(c, k.Feed, k.Watches) }
+func (k *keyReader) GetWatch(c *gin.Context) error { return k.ServeWatch(c, k.store, k.Watches) }
 
 // replyKey answers with one key, as of ?revision= if that is given.
 func (k *keyReader) replyKey(c *gin.Context, key string, asJSON bool) error {
@@ -73,10 +71,10 @@ func (k *keyReader) replyKey(c *gin.Context, key string, asJSON bool) error {
 		a := keyAnswer{key: key, preconditions: request.Preconditions, asJSON: asJSON}
 		// With a precondition, read without the value first: it may not be needed, and it may be large or lost.
 		r := kv.Range{Span: kv.Span{Key: key}, Revision: request.Revision, KeysOnly: request.Preconditions.IsSet()}
-		err := a.find(ctx, k.Feed.Source, read, r)
+		err := a.find(ctx, k.store, read, r)
 		if err == nil && r.KeysOnly && a.status() == http.StatusOK {
 			r.KeysOnly = false
-			err = a.find(ctx, k.Feed.Source, read, r)
+			err = a.find(ctx, k.store, read, r)
 		}
 		if err == nil {
 			err = ticket.WholeAnswer(a.bytes())
@@ -98,8 +96,8 @@ type keyAnswer struct {
 	source store.Source // the learner that answered, and how fresh its state was
 }
 
-func (a *keyAnswer) find(ctx context.Context, from query.Source, read store.Read, r kv.Range) error {
-	page, source, err := query.Page{Range: r, Bytes: pageBytes}.Read(ctx, from, read)
+func (a *keyAnswer) find(ctx context.Context, from store.Querier, read store.Read, r kv.Range) error {
+	page, source, err := store.Page{Range: r, Bytes: pageBytes}.Read(ctx, from, read)
 	if a.found, a.source = nil, source; len(page.KVs) > 0 {
 		a.found = &page.KVs[0]
 	}

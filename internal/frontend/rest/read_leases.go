@@ -69,7 +69,7 @@ func (s *stateReader) GetQueue(q kv.Queue) httpio.Handler {
 		// A brief answer omits the other waiters. Otherwise each of a thousand waiters would receive the whole queue.
 		brief := token != 0 && httpio.Prefers(c, storeio.Minimal)
 		places, source, err := s.reader.Places(c.Request.Context(), read,
-			store.PlaceQuery{Queue: q, Name: name, Token: token, Brief: brief}, s.Feed.Await)
+			store.PlaceQuery{Queue: q, Name: name, Token: token, Brief: brief}, s.store.Await)
 		if token != 0 {
 			httpio.TicketOf(c).Timing.Restart() // the caller has asked for this wait
 		}

@@ -12,7 +12,6 @@ import (
 	"paxos/internal/node/httpio"
 	"paxos/internal/node/serve"
 	"paxos/internal/store"
-	"paxos/internal/store/query"
 	"paxos/internal/store/storeio"
 	"paxos/internal/wire"
 )
@@ -214,7 +213,7 @@ func (s *readStream) encode(k *store.KeyRead, source store.Source, refusal error
 		response := httpio.ProblemResponse(http.Header{}, storeio.Problem(refusal))
 		return wire.Answer{Status: response.Status, Body: response.Body}
 	}
-	answer := query.AnswerOfKey(k, source)
+	answer := store.AnswerOfKey(k, source)
 	s.body = answer.Append(s.body[:0])
 	a := wire.Answer{Status: http.StatusOK, Body: s.body}
 	if source.Consistency != store.Linearizable && source.Age >= 0 {

@@ -16,7 +16,6 @@ import (
 	"paxos/internal/node/httpio"
 	"paxos/internal/node/serve"
 	"paxos/internal/store"
-	"paxos/internal/store/query"
 	"paxos/internal/store/storeio"
 	"paxos/internal/store/storetest"
 	"paxos/internal/wire"
@@ -127,7 +126,7 @@ func TestStreamRefersUnsupportedReadsToHTTP(t *testing.T) {
 	}
 	c.send(t, staleRead(8, "k"))
 	a := c.readAnswer(t)
-	got, err := query.ReadAnswer(query.Read, a.Body)
+	got, err := store.ReadAnswer(store.QueryRead, a.Body)
 	if err != nil || a.ID != 8 || len(got.Responses[0].KVs) != 0 {
 		t.Errorf("answer = %+v, %v; want one without a key", a, err)
 	}

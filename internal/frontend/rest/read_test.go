@@ -11,7 +11,7 @@ import (
 	"time"
 
 	"paxos/internal/kv"
-	"paxos/internal/store/query"
+	"paxos/internal/store"
 	"paxos/paxos"
 	"paxos/test/support/testutil"
 )
@@ -23,7 +23,7 @@ func replyWith(status int) fakeHandler {
 			_, _ = fmt.Fprintf(w, `{"type":"urn:paxos:test","status":%d}`, status)
 			return
 		}
-		found := query.Answer{Applied: 8, Responses: []kv.Response{{KVs: []kv.KeyValue{{Key: "k", Value: "200"}}}}}
+		found := store.Answer{Applied: 8, Responses: []kv.Response{{KVs: []kv.KeyValue{{Key: "k", Value: "200"}}}}}
 		_, _ = w.Write(found.Append(nil))
 	}
 }

@@ -10,7 +10,6 @@ import (
 	"paxos/internal/node/httpio"
 	"paxos/internal/node/serve"
 	"paxos/internal/store"
-	"paxos/internal/store/query"
 	"paxos/internal/store/storeio"
 )
 
@@ -24,7 +23,7 @@ func (r *relay) GetLease(c *gin.Context) error {
 		return err
 	}
 	return r.queryOrForward(c, func(ctx context.Context, read store.Read) error {
-		a, err := r.Learners.Query(ctx, read, &query.Query{Kind: query.Lease, Lease: id, LeaseKeys: true})
+		a, err := r.Learners.Query(ctx, read, &store.Query{Kind: store.QueryLease, Lease: id, LeaseKeys: true})
 		if err != nil {
 			return err
 		}
@@ -55,7 +54,7 @@ func (r *relay) GetQueue(q kv.Queue) httpio.Handler {
 			return r.forward(c, r.Learners.AwaitPlace, *c.Request.URL)
 		}
 		return r.queryOrForward(c, func(ctx context.Context, read store.Read) error {
-			keys := query.Page{Range: kv.Range{Span: q.Span(name)}, Bytes: queueBytes}
+			keys := store.Page{Range: kv.Range{Span: q.Span(name)}, Bytes: queueBytes}
 			page, source, err := keys.Read(ctx, r.Learners, read)
 			if err != nil {
 				return err

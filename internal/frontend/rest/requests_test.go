@@ -24,7 +24,7 @@ import (
 	"paxos/internal/kv"
 	"paxos/internal/security/certs"
 	"paxos/internal/security/tlsnet"
-	"paxos/internal/store/query"
+	"paxos/internal/store"
 	"paxos/internal/store/storeconfig"
 	"paxos/paxos"
 	"paxos/test/support/authority"
@@ -122,7 +122,7 @@ func putBody(key string) []byte {
 }
 
 // queryForK is the body of a query for the key k.
-var queryForK = string(query.Range(&kv.Range{Span: kv.Span{Key: "k"}}).Append(nil))
+var queryForK = string(store.RangeQuery(&kv.Range{Span: kv.Span{Key: "k"}}).Append(nil))
 
 // acquire posts a request for a lock or an election, checks the status, and returns the place.
 func (w *testCluster) acquire(t testing.TB, path, body string, status int) client.Placed {

@@ -18,7 +18,6 @@ import (
 	"paxos/internal/store"
 	"paxos/internal/store/catalog"
 	"paxos/internal/store/learners"
-	"paxos/internal/store/logins"
 	"paxos/internal/store/storeio"
 	"paxos/paxos"
 )
@@ -30,7 +29,7 @@ type Parts struct {
 	Store    *store.Store      // of a client service
 	Learners *learners.Client  // of a client service
 	Catalog  *catalog.Registry // of a client service
-	Logins   *logins.Cache     // of both
+	Logins   *store.LoginCache // of both
 	// LocalFaults is nil unless the node belongs to a local cluster.
 	LocalFaults *local.Faults
 	// Describe, if not nil, adds the store's part to the node's health.
@@ -64,7 +63,7 @@ func New(e *httpio.Endpoint, role routes.Role, links routes.Links, p Parts) *Ser
 		s.reads = newStateReader(s.Endpoint, p.Reader)
 		s.streams = s.reads.Streams()
 	case paxos.ClientRole:
-		keys := &keyReader{Endpoint: s.Endpoint, Feed: p.Catalog.Store, Watches: p.Learners.Watches}
+		keys := &keyReader{Endpoint: s.Endpoint, store: p.Store, Watches: p.Learners.Watches}
 		s.relay = &relay{keyReader: keys, Learners: p.Learners}
 		s.writes = newStoreWriter(s.Endpoint, p.Store)
 		s.streams = s.writes.Streams()

@@ -16,8 +16,6 @@ import (
 	"paxos/internal/node/httpio"
 	"paxos/internal/store"
 	"paxos/internal/store/catalog"
-	"paxos/internal/store/flat"
-	"paxos/internal/store/query"
 	"paxos/internal/store/storeio"
 	"paxos/paxos"
 )
@@ -81,7 +79,7 @@ func (s *serviceHandlers) Get(c *gin.Context) error {
 			return err // the read that follows finds any other error
 		}
 	}
-	found, err := s.Catalog.Store.Source.Query(ctx, read, query.Range(&kv.Range{Span: span}))
+	found, err := s.Catalog.Store.Query(ctx, read, store.RangeQuery(&kv.Range{Span: span}))
 	if err != nil {
 		return err
 	}
@@ -106,7 +104,7 @@ func (s *serviceHandlers) awaitChange(ctx context.Context, read store.Read, afte
 	read.Caller.Unaudited = true // the middleware records the request
 	set := s.Catalog.Store.NewWatchSet()
 	defer set.Close()
-	_, err := set.AwaitMatch(ctx, read.Caller, flat.Wait{Spans: []kv.Span{span}, From: after + 1,
+	_, err := set.AwaitMatch(ctx, read.Caller, store.Wait{Spans: []kv.Span{span}, From: after + 1,
 		Matches: catalog.Interest{Aspects: catalog.OfHealth}.Matches})
 	return err
 }

@@ -10,7 +10,6 @@ import (
 	"paxos/internal/kv"
 	"paxos/internal/node/httpio"
 	"paxos/internal/store"
-	"paxos/internal/store/flat"
 	"paxos/internal/store/storeio"
 )
 
@@ -23,7 +22,7 @@ type stateReader struct {
 
 // newStateReader returns a server.
 func newStateReader(e *storeio.Endpoint, r *store.Reader) *stateReader {
-	s := &stateReader{keyReader: &keyReader{Endpoint: e, Feed: flat.NewAtLearner(r), Watches: r.Watches}, reader: r}
+	s := &stateReader{keyReader: &keyReader{Endpoint: e, store: store.NewAtLearner(r), Watches: r.Watches}, reader: r}
 	s.streams = s.newStreams()
 	return s
 }

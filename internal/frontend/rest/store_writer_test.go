@@ -17,7 +17,6 @@ import (
 	"paxos/internal/kv"
 	"paxos/internal/node/httpio"
 	"paxos/internal/store"
-	"paxos/internal/store/logins"
 	"paxos/internal/store/storeio"
 	"paxos/internal/store/storetest"
 	"paxos/test/support/testutil"
@@ -26,11 +25,11 @@ import (
 // newTestWriter makes a Server over a store in memory.
 func newTestWriter(t testing.TB) *storeWriter {
 	t.Helper()
-	s, reader := storetest.New(t)
+	s, _ := storetest.New(t)
 	log, err := logging.New(io.Discard, "error", "json", "client1")
 	testutil.Must(t, err)
 	base := &httpio.Endpoint{Node: s.Node.Node, Log: log, PartTimeout: httpio.PartTimeout}
-	return newStoreWriter(&storeio.Endpoint{Endpoint: base, Node: s.Node, Logins: logins.New(s.Node, reader)}, s)
+	return newStoreWriter(&storeio.Endpoint{Endpoint: base, Node: s.Node, Logins: s.Logins}, s)
 }
 
 type testResponse struct {

@@ -11,7 +11,6 @@ import (
 	"paxos/internal/kv"
 	"paxos/internal/node/serve"
 	"paxos/internal/store"
-	"paxos/internal/store/query"
 	"paxos/internal/store/storeio"
 	"paxos/paxos"
 )
@@ -51,7 +50,7 @@ func (k *keyReader) replyValues(c *gin.Context, isFreshByDefault bool) error {
 	}
 	return replyPage(c, pageHandler{
 		read: func(bytes int) (kv.RangeResult, store.Source, error) {
-			r := valueReader{querySource: k.Feed.Source, request: query.Page{Bytes: bytes, CountSpan: kv.ValueSpan(),
+			r := valueReader{querySource: k.store, request: store.Page{Bytes: bytes, CountSpan: kv.ValueSpan(),
 				Range: kv.Range{Span: span, Limit: request.Limit}}}
 			var err error
 			switch ctx := c.Request.Context(); {
@@ -70,8 +69,8 @@ func (k *keyReader) replyValues(c *gin.Context, isFreshByDefault bool) error {
 
 // valueReader reads one page of the log of values. It keeps the result of its last attempt.
 type valueReader struct {
-	querySource query.Source
-	request     query.Page
+	querySource store.Querier
+	request     store.Page
 
 	page   kv.RangeResult
 	source store.Source

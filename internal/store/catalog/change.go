@@ -12,7 +12,6 @@ import (
 	"paxos/internal/kv"
 	"paxos/internal/node/serve"
 	"paxos/internal/store"
-	"paxos/internal/store/flat"
 	"paxos/paxos"
 )
 
@@ -26,7 +25,8 @@ type lookup struct{ pointer, guess string }
 
 // load returns an instance, or nil, and the caller's node, both from the same state. If there is no instance and no
 // guess, it does not read the node.
-func (r *Registry) load(ctx context.Context, by Caller, fresh flat.Freshness, l lookup) (*Instance, nodeRecord, error) {
+func (r *Registry) load(ctx context.Context, by Caller, fresh store.Freshness,
+	l lookup) (*Instance, nodeRecord, error) {
 	for {
 		reads := []kv.Op{rangeOf(kv.Span{Key: l.pointer})}
 		if l.guess != "" {
@@ -66,12 +66,12 @@ func rangeOf(s kv.Span) kv.Op { return kv.Op{Range: &kv.Range{Span: s}} }
 // instance. edit is called again if the instance or its node has changed meanwhile. The stored instance gets the
 // current copy of its node.
 func (r *Registry) change(ctx context.Context, by Caller, l lookup, edit func(*Instance) (*Instance, error)) error {
-	return flat.RetryConflicts(ctx, func() error {
+	return store.RetryConflicts(ctx, func() error {
 		old, node, err := r.load(ctx, by, by.fresh, l)
 		if err != nil {
 			return err
 		}
-		by.fresh = flat.Linearizable // after a conflict, the newest state is the least likely to conflict again
+		by.fresh = store.Latest // after a conflict, the newest state is the least likely to conflict again
 		updated, err := edit(old)
 		if err != nil || updated == old {
 			return err
@@ -97,15 +97,15 @@ func (r *Registry) commit(ctx context.Context, by store.Caller, old, updated *In
 	if err == nil {
 		r.mirror.wake()
 		r.revokeLeases(ctx, by, old, updated)
-	} else if !isOutage(err) && ctx.Err() == nil && r.Store.Writes.Life.Err() == nil { // it was certainly not applied
+	} else if !isOutage(err) && ctx.Err() == nil && r.Store.Life.Err() == nil { // it was certainly not applied
 		r.revokeLeases(ctx, by, updated, old)
 	}
 	return err
 }
 
 // replace submits the transaction of commit. It also ends the leases that depend on a check that fails or disappears
-// with this change (see Dependent). If the transaction's conditions fail, it returns flat.ErrConflict, unless the cause
-// is that another instance has one of the check ids.
+// with this change (see Dependent). If the transaction's conditions fail, it returns store.ErrConflict, unless the
+// cause is that another instance has one of the check ids.
 func (r *Registry) replace(ctx context.Context, by store.Caller, old, updated *Instance,
 	conditions []kv.Compare) error {
 	t := transition(old, updated)
@@ -117,7 +117,7 @@ func (r *Registry) replace(ctx context.Context, by store.Caller, old, updated *I
 	t.If = append(t.If, conditions...)
 	t.Then = append(t.Then,
 		deleteMarkersOps(cmp.Or(updated, old).Node.Name, old.ownHealthByID(), updated.ownHealthByID())...)
-	result, err := r.Store.Do(ctx, by, kv.Flat{Txn: t})
+	result, err := r.Store.DoWithRetries(ctx, by, kv.Flat{Txn: t})
 	if err != nil {
 		return err
 	} else if result.Succeeded {
@@ -132,16 +132,16 @@ func (r *Registry) replace(ctx context.Context, by store.Caller, old, updated *I
 			}
 		}
 	}
-	return flat.ErrConflict
+	return store.ErrConflict
 }
 
 // grantLeases grants a lease for each TTL check that has a result but no lease yet. The result expires with the lease.
 func (r *Registry) grantLeases(ctx context.Context, by store.Caller, i *Instance) error {
 	for at := 0; i != nil && at < len(i.Checks); at++ {
 		if ttl, result := i.Checks[at].TTL, &i.Results[at]; ttl != 0 && result.Reported != "" && result.lease == 0 {
-			result.lease = flat.NewLeaseID()
+			result.lease = store.NewLeaseID()
 			grant := kv.Grant{ID: result.lease, TTL: paxos.LogTime((ttl + ttlGrace).Milliseconds())}
-			if _, err := r.Store.Do(ctx, by, grant); err != nil {
+			if _, err := r.Store.DoWithRetries(ctx, by, grant); err != nil {
 				return err
 			}
 		}
@@ -155,7 +155,7 @@ func (r *Registry) revokeLeases(ctx context.Context, by store.Caller, former, ke
 		lease := former.Results[at].lease
 		if former.Checks[at].TTL != 0 && lease != 0 &&
 			(kept == nil || !slices.ContainsFunc(kept.Results, func(r Result) bool { return r.lease == lease })) {
-			_, _ = r.Store.Do(ctx, by, kv.Revoke{ID: lease}) // if this fails, the lease expires
+			_, _ = r.Store.DoWithRetries(ctx, by, kv.Revoke{ID: lease}) // if this fails, the lease expires
 		}
 	}
 }

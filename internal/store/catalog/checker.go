@@ -14,8 +14,8 @@ import (
 
 	"paxos/internal/base/sleep"
 	"paxos/internal/kv"
+	"paxos/internal/node/serve"
 	"paxos/internal/store"
-	"paxos/internal/store/flat"
 	"paxos/paxos"
 )
 
@@ -57,7 +57,7 @@ func (r *Registry) runChecker(ctx context.Context) {
 		default:
 			pause = r.timing.tick
 		}
-		if flat.CodeOf(err) == kv.FailDenied {
+		if serve.CodeOf(err) == kv.FailDenied {
 			pause = refusedPause
 			r.setProblem(&r.checkerProblem, fmt.Errorf("%w: %w", errNoUser, err))
 		} else {
@@ -111,7 +111,7 @@ type checkState struct {
 // newTerm returns a new term that has not begun. checkerKeyMod is the revision at which checkerKey was last seen to
 // change. The term's writes succeed only while the key stays unchanged.
 func (r *Registry) newTerm(checkerKeyMod kv.Revision) *checkerTerm {
-	t := &checkerTerm{Registry: r, lease: flat.NewLeaseID(), keyUnchanged: modIs(checkerKey, checkerKeyMod),
+	t := &checkerTerm{Registry: r, lease: store.NewLeaseID(), keyUnchanged: modIs(checkerKey, checkerKeyMod),
 		allJobs: semaphore.NewWeighted(maxProbes), slowJobs: semaphore.NewWeighted(maxProbes / 2)}
 	t.lastAnswerAt.Store(&time.Time{})
 	return t
@@ -151,7 +151,7 @@ func (t *checkerTerm) write(ctx context.Context, op kv.Op, conditions ...kv.Comp
 
 func (r *Registry) submit(ctx context.Context, command any) (result kv.Result, _ error) {
 	err := r.asCatalogUser(ctx, true, func(by store.Caller) (err error) {
-		result, err = r.Store.Do(ctx, by, command)
+		result, err = r.Store.DoWithRetries(ctx, by, command)
 		return err
 	})
 	return result, err

@@ -15,7 +15,7 @@ import (
 
 	"paxos/internal/base/network"
 	"paxos/internal/kv"
-	"paxos/internal/store/flat"
+	"paxos/internal/store"
 	"paxos/test/support/testutil"
 )
 
@@ -273,7 +273,7 @@ func TestTermEndsWhenItsLeaseIsNotRenewed(t *testing.T) {
 	s.timing.lease = 40 * time.Millisecond
 	ctx, cancel := context.WithTimeout(t.Context(), testutil.Patience)
 	defer cancel()
-	if err := s.newTerm(1).keepLease(ctx, flat.NewLeaseID(), time.Now()); err == nil {
+	if err := s.newTerm(1).keepLease(ctx, store.NewLeaseID(), time.Now()); err == nil {
 		t.Error("keepLease succeeded for a lease that does not exist")
 	}
 }

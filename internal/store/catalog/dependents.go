@@ -13,7 +13,6 @@ import (
 	"paxos/internal/kv"
 	"paxos/internal/node/serve"
 	"paxos/internal/store"
-	"paxos/internal/store/flat"
 )
 
 // Dependent is a lease that ends when one of its checks is critical or gone, such as a session of Consul. Its JSON is
@@ -76,7 +75,7 @@ func (r *Registry) readHealth(ctx context.Context, by Caller, id string) (checkH
 	if validName("CheckID", id) != nil {
 		return missing, nil
 	}
-	i, _, err := r.load(ctx, by, flat.Linearizable, lookup{pointer: checkPointer(by.Node.Name, id)})
+	i, _, err := r.load(ctx, by, store.Latest, lookup{pointer: checkPointer(by.Node.Name, id)})
 	if own := i.ownHealthByID()[id]; err != nil || own != missing {
 		return own, err
 	}
@@ -148,11 +147,11 @@ func (r *Registry) revokeDependents(ctx context.Context, written kv.Result) {
 // revoke ends the lease of a dependent, unless it has ended. It acts as root, because only root and the owner may end
 // that lease. The owner has asked for this by naming the check.
 func (r *Registry) revoke(ctx context.Context, lease kv.LeaseID) error {
-	call := r.Store.NewCall(store.Caller{}, store.Credentials{Certificate: kv.Root})
+	call := r.Store.NewAttempts(store.Caller{}, store.Credentials{Certificate: kv.Root})
 	for call.Next(ctx) {
-		_, call.Err = r.Store.Do(ctx, call.By, kv.Revoke{ID: lease})
+		_, call.Err = r.Store.DoWithRetries(ctx, call.By, kv.Revoke{ID: lease})
 	}
-	if flat.CodeOf(call.Err) == kv.FailNoLease {
+	if serve.CodeOf(call.Err) == kv.FailNoLease {
 		return nil
 	}
 	return call.Err

@@ -9,7 +9,6 @@ import (
 
 	"paxos/internal/node/serve"
 	"paxos/internal/store"
-	"paxos/internal/store/flat"
 )
 
 // ExternalRegistration describes a node that does not register itself, such as a hosted database.
@@ -92,7 +91,7 @@ func (e *ExternalRegistration) validate() error {
 // requireInstances returns an error unless the caller's node has an instance for each key of checks.
 func (r *Registry) requireInstances(ctx context.Context, by Caller, checks map[string][]StaticCheck) error {
 	for id := range checks {
-		i, _, err := r.load(ctx, by, flat.Linearizable, lookup{pointer: servicePointer(by.Node.Name, id)})
+		i, _, err := r.load(ctx, by, store.Latest, lookup{pointer: servicePointer(by.Node.Name, id)})
 		if err != nil {
 			return err
 		} else if i == nil {

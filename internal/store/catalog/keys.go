@@ -1,7 +1,7 @@
 // Package catalog is the registry of services: instances, their health checks, and the checker that probes them.
 //
 // It answers no request: Consul's API, REST and DNS translate theirs into calls of a Registry. It adds no command to
-// the state machine, but keeps these annotations through internal/store/flat:
+// the state machine, but keeps these annotations through internal/store:
 //
 //	kind        subject                        value                   lease
 //	kv.Catalog  _catalog/s/NAME/NODE/ID        Definition              Instance.Lease

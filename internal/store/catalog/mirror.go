@@ -10,8 +10,8 @@ import (
 	"time"
 
 	"paxos/internal/kv"
+	"paxos/internal/node/serve"
 	"paxos/internal/store"
-	"paxos/internal/store/flat"
 )
 
 const (
@@ -91,7 +91,7 @@ func (r *Registry) Run(ctx context.Context) {
 	running.Go(func() { r.runReaper(ctx) })
 	for ctx.Err() == nil {
 		pause, err := emptyPause, r.follow(ctx)
-		switch code := flat.CodeOf(err); {
+		switch code := serve.CodeOf(err); {
 		case code == kv.FailUnauthenticated || code == kv.FailDenied:
 			pause, err = refusedPause, fmt.Errorf("%w: %w", errNoUser, err)
 			// A refusal is not a problem if nobody uses the catalog or has configured it.
@@ -130,7 +130,7 @@ func (r *Registry) setProblem(problem *atomic.Pointer[error], err error) {
 
 // asCatalogUser calls do as the catalog's user.
 func (r *Registry) asCatalogUser(ctx context.Context, audited bool, do func(store.Caller) error) error {
-	call := r.Store.NewCall(store.Caller{Unaudited: !audited}, r.user())
+	call := r.Store.NewAttempts(store.Caller{Unaudited: !audited}, r.user())
 	for call.Next(ctx) {
 		call.Err = do(call.By)
 	}
@@ -142,7 +142,7 @@ func (r *Registry) asCatalogUser(ctx context.Context, audited bool, do func(stor
 func (r *Registry) follow(ctx context.Context) error {
 	span, dependents := kv.Catalog.Span(kv.Prefix(Prefix)), kv.Prefix(dependentsKey)
 	return r.asCatalogUser(ctx, false, func(by store.Caller) error {
-		fresh := flat.Freshness{MaxAge: mirrorAge, OutageAge: flat.KnownAge}
+		fresh := store.Within(mirrorAge, store.KnownAge)
 		found, err := r.Store.Txn(ctx, by, fresh, kv.Txn{Then: []kv.Op{rangeOf(span), rangeOf(dependents)}})
 		if err != nil {
 			return err
@@ -163,12 +163,12 @@ func (r *Registry) watch(ctx context.Context, by store.Caller, from kv.Revision,
 	defer set.Close()
 	var err error
 	for _, span := range spans {
-		if _, _, err = set.Add(ctx, by, flat.Watch{Span: span, From: from}); err != nil {
+		if _, _, err = set.Add(ctx, by, store.Watch{Span: span, From: from}); err != nil {
 			return
 		}
 	}
 	for err == nil && ctx.Err() == nil {
-		var d flat.Delivery
+		var d store.Delivery
 		if d, err = set.Next(ctx); d.Err != nil {
 			return
 		}

@@ -10,7 +10,7 @@ import (
 
 	"paxos/internal/kv"
 	"paxos/internal/node/serve"
-	"paxos/internal/store/flat"
+	"paxos/internal/store"
 )
 
 const (
@@ -103,7 +103,7 @@ func (r *Registry) loadNode(ctx context.Context, by Caller) (nodeRecord, error) 
 		return nodeRecord{}, serve.Invalid(err, "")
 	}
 	read := rangeOf(kv.Span{Key: publicNodeKey(by.Node.Name)})
-	found, err := r.Store.Txn(ctx, by.Caller, flat.Linearizable, kv.Txn{Then: []kv.Op{read}})
+	found, err := r.Store.Txn(ctx, by.Caller, store.Latest, kv.Txn{Then: []kv.Op{read}})
 	if err != nil {
 		return nodeRecord{}, err
 	}
@@ -111,7 +111,8 @@ func (r *Registry) loadNode(ctx context.Context, by Caller) (nodeRecord, error) 
 }
 
 // writeNode sets or deletes the keys of the caller's node, and updates n.mod. It also revokes the leases that depend on
-// a check of the node that now fails (see Dependent). It returns flat.ErrConflict if the keys have changed since n.mod.
+// a check of the node that now fails (see Dependent). It returns store.ErrConflict if the keys have changed since
+// n.mod.
 func (r *Registry) writeNode(ctx context.Context, by Caller, n *nodeRecord) error {
 	t := kv.Txn{If: []kv.Compare{modIs(publicNodeKey(by.Node.Name), n.mod)}}
 	for _, key := range []string{nodeKey(by.Node.Name), publicNodeKey(by.Node.Name)} {
@@ -122,9 +123,9 @@ func (r *Registry) writeNode(ctx context.Context, by Caller, n *nodeRecord) erro
 		}
 	}
 	t.Then = append(t.Then, deleteMarkersOps(by.Node.Name, healthByID(n.stored), healthByID(n.Checks))...)
-	result, err := r.Store.Do(ctx, by.Caller, kv.Flat{Txn: t})
+	result, err := r.Store.DoWithRetries(ctx, by.Caller, kv.Flat{Txn: t})
 	if err != nil || !result.Succeeded {
-		return cmp.Or(err, flat.ErrConflict)
+		return cmp.Or(err, store.ErrConflict)
 	}
 	n.mod, n.stored = result.Revision, n.Checks
 	r.mirror.wake()
@@ -137,7 +138,7 @@ func (r *Registry) writeNode(ctx context.Context, by Caller, n *nodeRecord) erro
 // commits only if the node is unchanged.
 func (r *Registry) changeNode(ctx context.Context, by Caller, edit func(*Node) error) error {
 	var updated nodeRecord
-	err := flat.RetryConflicts(ctx, func() (err error) {
+	err := store.RetryConflicts(ctx, func() (err error) {
 		if updated, err = r.loadNode(ctx, by); err != nil {
 			return err
 		}
@@ -159,7 +160,7 @@ func (r *Registry) changeNode(ctx context.Context, by Caller, edit func(*Node) e
 		return err
 	}
 	updated.Copying = false
-	if err := r.writeNode(ctx, by, &updated); !errors.Is(err, flat.ErrConflict) {
+	if err := r.writeNode(ctx, by, &updated); !errors.Is(err, store.ErrConflict) {
 		return err
 	}
 	return nil // a later change of the node has taken over
@@ -170,7 +171,7 @@ func (r *Registry) changeNode(ctx context.Context, by Caller, edit func(*Node) e
 // values are the instances' keys.
 func (r *Registry) changeInstances(ctx context.Context, by Caller, edit func(*Instance) *Instance) error {
 	pointers := rangeOf(kv.Prefix(servicePointer(by.Node.Name, "")))
-	found, err := r.Store.Txn(ctx, by.Caller, flat.Linearizable, kv.Txn{Then: []kv.Op{pointers}})
+	found, err := r.Store.Txn(ctx, by.Caller, store.Latest, kv.Txn{Then: []kv.Op{pointers}})
 	for i := 0; err == nil && i < len(found.Responses[0].KVs); i++ {
 		pointer := found.Responses[0].KVs[i]
 		err = r.change(ctx, by, lookup{pointer.Key, pointer.Value}, func(old *Instance) (*Instance, error) {
@@ -186,14 +187,15 @@ func (r *Registry) changeInstances(ctx context.Context, by Caller, edit func(*In
 // mayChangeNodes returns an error unless the caller may write all services.
 func (r *Registry) mayChangeNodes(ctx context.Context, by Caller) (err error) {
 	if by.User != "" { // the store checks the rights of both branches, and without a condition it never takes Else
-		_, err = r.Store.Do(ctx, by.Caller, kv.Flat{Txn: kv.Txn{Else: []kv.Op{{Delete: &kv.Delete{Span: Span("")}}}}})
+		_, err = r.Store.DoWithRetries(ctx, by.Caller,
+			kv.Flat{Txn: kv.Txn{Else: []kv.Op{{Delete: &kv.Delete{Span: Span("")}}}}})
 	}
 	return err
 }
 
 // DeregisterNode removes a node, and then its instances.
 func (r *Registry) DeregisterNode(ctx context.Context, by Caller) error {
-	err := flat.RetryConflicts(ctx, func() error {
+	err := store.RetryConflicts(ctx, func() error {
 		old, err := r.loadNode(ctx, by)
 		if err != nil || old.mod == 0 {
 			return err

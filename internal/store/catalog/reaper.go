@@ -9,7 +9,6 @@ import (
 	"paxos/internal/base/sleep"
 	"paxos/internal/kv"
 	"paxos/internal/store"
-	"paxos/internal/store/flat"
 )
 
 // maxReaps is how many dependents a reaper examines at once.
@@ -73,7 +72,7 @@ func (r *Registry) hasFailed(ctx context.Context, by store.Caller, d Dependent) 
 	for _, id := range d.Checks {
 		reads = append(reads, rangeOf(kv.Span{Key: d.markerKey(id)}))
 	}
-	found, err := r.Store.Txn(ctx, by, flat.Linearizable, kv.Txn{Then: reads})
+	found, err := r.Store.Txn(ctx, by, store.Latest, kv.Txn{Then: reads})
 	if err != nil || len(found.Responses[0].KVs) == 0 {
 		return false, err
 	} else if len(keysOf(found.Responses[1:])) < len(d.Checks) {

@@ -16,14 +16,13 @@ import (
 	"paxos/internal/kv"
 	"paxos/internal/node/serve"
 	"paxos/internal/store"
-	"paxos/internal/store/flat"
 	"paxos/internal/store/storeconfig"
 )
 
 // Options are the parts of a client service that a Registry uses.
 type Options struct {
 	Settings *storeconfig.Settings
-	Store    *flat.Store
+	Store    *store.Store
 	Network  *network.Network // for probes
 	// User is the login with which the catalog's copy is read and the checker writes, if the store has users. It is
 	// zero without --catalog-user.
@@ -69,13 +68,13 @@ type Caller struct {
 	store.Caller
 	Node Node
 	// fresh is the freshness with which change first reads an instance: linearizable, or else afterQuorum.
-	fresh flat.Freshness
+	fresh store.Freshness
 }
 
 // afterQuorum is the freshness of a read that follows a linearizable read of the same call. It needs no quorum: its
 // state is at least as new as any that this node has served, so it has every write that was acknowledged before the
 // call, and any write of the call itself.
-var afterQuorum = flat.Serializable
+var afterQuorum = store.Serializable
 
 func (c Caller) unknownIDError(what, id string) error {
 	return fmt.Errorf("%w %s ID %.100q on node %s", ErrUnknown, what, id, c.Node.Name)
@@ -273,10 +272,10 @@ func (r *Registry) Report(ctx context.Context, by Caller, id string, status Stat
 // the request.
 func isOutage(err error) bool {
 	return slices.Contains([]serve.Code{serve.NoQuorum, serve.NoAnswer, serve.NotApplied, serve.NotAppliedYet,
-		serve.Unknown}, flat.CodeOf(err))
+		serve.Unknown}, serve.CodeOf(err))
 }
 
-// renew renews a lease. It returns flat.ErrConflict if the lease has ended.
+// renew renews a lease. It returns store.ErrConflict if the lease has ended.
 func (r *Registry) renew(ctx context.Context, by store.Caller, lease kv.LeaseID) error {
 	// The response for a lease has More set if the caller may not renew it, and a Count of 0 if it has ended.
 	result, err := r.Store.Renew(ctx, by, []kv.LeaseID{lease})
@@ -286,7 +285,7 @@ func (r *Registry) renew(ctx context.Context, by store.Caller, lease kv.LeaseID)
 	case result.Responses[0].More:
 		return serve.NewError(kv.FailDenied, fmt.Sprintf("user %q may not write this service", by.User), "")
 	case result.Responses[0].Count == 0:
-		return flat.ErrConflict
+		return store.ErrConflict
 	}
 	return nil
 }
@@ -294,9 +293,9 @@ func (r *Registry) renew(ctx context.Context, by store.Caller, lease kv.LeaseID)
 // renewLate handles a report that came during an outage and changes no status. It tries to renew the lease until the
 // report is as old as the TTL. Otherwise the lease might end before the next report.
 func (r *Registry) renewLate(by Caller, id string, status Status, received time.Time) {
-	ctx := r.Store.Writes.Life
+	ctx := r.Store.Life
 	by.Unaudited = true
-	i, _, err := r.load(ctx, by, flat.Serializable, lookup{pointer: checkPointer(by.Node.Name, id)})
+	i, _, err := r.load(ctx, by, store.Serializable, lookup{pointer: checkPointer(by.Node.Name, id)})
 	if err != nil || i == nil || i.findCheck(id) < 0 {
 		return // the caller has been told that the report failed
 	}

@@ -17,9 +17,6 @@ import (
 	"paxos/internal/kv"
 	"paxos/internal/node/serve"
 	"paxos/internal/store"
-	"paxos/internal/store/flat"
-	"paxos/internal/store/logins"
-	"paxos/internal/store/query"
 	"paxos/internal/store/storetest"
 	"paxos/test/support/testutil"
 )
@@ -28,7 +25,7 @@ import (
 type testRegistry struct {
 	*Registry
 	t      *testing.T
-	source query.Source
+	source store.Querier
 	// noQuorum makes linearizable reads fail.
 	noQuorum atomic.Bool
 }
@@ -38,11 +35,11 @@ var testCaller = Caller{Node: Node{Name: "ip-10-0-0-7", Address: "10.0.0.7"}}
 func newTestRegistry(t *testing.T) *testRegistry {
 	writes, reader := storetest.New(t)
 	writes.Settings.Catalog.Networks = []netip.Prefix{netip.MustParsePrefix("127.0.0.0/8")}
-	s := &testRegistry{t: t, source: query.Learner{Reader: reader}}
+	s := &testRegistry{t: t, source: reader}
 	s.Registry = New(Options{
 		Network:  network.New(network.OS()),
 		Settings: writes.Settings,
-		Store:    flat.New(flat.Options{Writes: writes, Source: s, Logins: logins.New(writes.Node, reader)}),
+		Store:    store.New(writes.Node, s, writes.Reads),
 		IsOwn:    func(netip.AddrPort) bool { return false },
 		Log:      storetest.Log{TB: t},
 	})
@@ -50,10 +47,10 @@ func newTestRegistry(t *testing.T) *testRegistry {
 	return s
 }
 
-// Query implements query.Source.
-func (s *testRegistry) Query(ctx context.Context, read store.Read, q *query.Query) (query.Answer, error) {
+// Query implements store.Querier.
+func (s *testRegistry) Query(ctx context.Context, read store.Read, q *store.Query) (store.Answer, error) {
 	if s.noQuorum.Load() && read.Consistency != store.Session {
-		return query.Answer{}, serve.NewError(serve.NoQuorum, "no quorum", "")
+		return store.Answer{}, serve.NewError(serve.NoQuorum, "no quorum", "")
 	}
 	return s.source.Query(ctx, read, q)
 }
@@ -79,34 +76,34 @@ func (s *testRegistry) register(name, id string, checks ...Check) {
 // find returns the instance of an ID, or nil.
 func (s *testRegistry) find(id string) *Instance {
 	s.t.Helper()
-	i, _, err := s.load(s.t.Context(), testCaller, flat.Serializable,
+	i, _, err := s.load(s.t.Context(), testCaller, store.Serializable,
 		lookup{pointer: servicePointer(testCaller.Node.Name, id)})
 	testutil.Must(s.t, err)
 	return i
 }
 
-func (s *testRegistry) query(q *query.Query) query.Answer {
+func (s *testRegistry) query(q *store.Query) store.Answer {
 	s.t.Helper()
-	a, err := s.Store.Ask(s.t.Context(), store.Caller{}, flat.Serializable, q)
+	a, err := s.Store.Ask(s.t.Context(), store.Caller{}, store.Serializable, q)
 	testutil.Must(s.t, err)
 	return a
 }
 
 func (s *testRegistry) keys(span kv.Span) []kv.KeyValue {
-	return s.query(query.Range(&kv.Range{Span: span})).Responses[0].KVs
+	return s.query(store.RangeQuery(&kv.Range{Span: span})).Responses[0].KVs
 }
 
 func (s *testRegistry) wantNoKeysOrLeases() {
 	s.t.Helper()
 	keys := append(s.keys(kv.Catalog.Span(kv.Prefix(""))), s.keys(kv.Public.Span(kv.Prefix("")))...)
-	if leases := s.query(&query.Query{Kind: query.Leases}).Leases; len(keys)+len(leases) > 0 {
+	if leases := s.query(&store.Query{Kind: store.QueryLeases}).Leases; len(keys)+len(leases) > 0 {
 		s.t.Errorf("these keys and leases are left: %+v, %+v", keys, leases)
 	}
 }
 
 func (s *testRegistry) do(command any) kv.Result {
 	s.t.Helper()
-	result, err := s.Store.Do(s.t.Context(), store.Caller{}, command)
+	result, err := s.Store.DoWithRetries(s.t.Context(), store.Caller{}, command)
 	testutil.Must(s.t, err)
 	return result
 }
@@ -125,7 +122,7 @@ func TestReportThatChangesNothingOnlyRenews(t *testing.T) {
 }
 
 func (s *testRegistry) renewals(id string) uint64 {
-	return s.query(&query.Query{Kind: query.Lease, Lease: s.find(id).Results[0].lease}).Leases[0].Renewal
+	return s.query(&store.Query{Kind: store.QueryLease, Lease: s.find(id).Results[0].lease}).Leases[0].Renewal
 }
 
 func TestReportWithoutAQuorumStillRenews(t *testing.T) {
@@ -195,7 +192,7 @@ func TestRegistrationEndsWithItsLease(t *testing.T) {
 	other := s.do(kv.Grant{TTL: 60_000}).Lease.ID
 	_, err = s.Register(t.Context(), testCaller,
 		Registration{Definition: Definition{Name: "web", Port: 1}, Lease: other})
-	if flat.CodeOf(err) != serve.BadRequest {
+	if serve.CodeOf(err) != serve.BadRequest {
 		t.Errorf("Register with the ID of a running instance = %v, want BadRequest", err)
 	}
 	s.do(kv.Revoke{ID: other})

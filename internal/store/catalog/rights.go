@@ -7,21 +7,19 @@ import (
 
 	"paxos/internal/kv"
 	"paxos/internal/store"
-	"paxos/internal/store/flat"
-	"paxos/internal/store/query"
 )
 
 // ReadableSpans returns the parts of Span("") that a user's roles may read, sorted and disjoint. It grants nothing: the
 // learner checks the rights again at the read.
-func (r *Registry) ReadableSpans(ctx context.Context, by store.Caller, fresh flat.Freshness) ([]kv.Span, error) {
-	user, err := r.Store.Ask(ctx, by, fresh, &query.Query{Kind: query.User, Name: by.User})
+func (r *Registry) ReadableSpans(ctx context.Context, by store.Caller, fresh store.Freshness) ([]kv.Span, error) {
+	user, err := r.Store.Ask(ctx, by, fresh, &store.Query{Kind: store.QueryUser, Name: by.User})
 	if err != nil {
 		return nil, err
 	}
 	var spans []kv.Span
 	all := Span("")
 	for _, name := range user.Names {
-		role, err := r.Store.Ask(ctx, by, fresh, &query.Query{Kind: query.Role, Name: name})
+		role, err := r.Store.Ask(ctx, by, fresh, &store.Query{Kind: store.QueryRole, Name: name})
 		if err != nil {
 			return nil, err
 		}

@@ -1,7 +1,7 @@
 // Package learners is the client through which a client service asks learners. If one fails, it asks another
 // (choice.go): a read changes nothing, so it is safe to repeat.
 //
-// Every read of keys is a query.Query (query.go). Logins, waits for a lock and the other reads that have no query use
+// Every read of keys is a store.Query (query.go). Logins, waits for a lock and the other reads that have no query use
 // the learner's REST routes (routes.go). internal/frontend/rest answers both at the learner.
 package learners
 

@@ -12,7 +12,6 @@ import (
 	"paxos/internal/kv"
 	"paxos/internal/security/tlsnet"
 	"paxos/internal/store"
-	"paxos/internal/store/query"
 	"paxos/internal/store/storetest"
 	"paxos/paxos"
 )
@@ -37,8 +36,8 @@ func TestLearnerOfAnotherClusterNeverAnswers(t *testing.T) {
 	defer c.Close()
 	ctx, read := t.Context(), store.Read{Timeout: 2 * time.Second}
 	errs := map[string]error{}
-	_, errs["a key"] = c.Query(ctx, read, query.Range(&kv.Range{Span: kv.Span{Key: "a"}}))
-	_, errs["a query"] = c.Query(ctx, read, &query.Query{})
+	_, errs["a key"] = c.Query(ctx, read, store.RangeQuery(&kv.Range{Span: kv.Span{Key: "a"}}))
+	_, errs["a query"] = c.Query(ctx, read, &store.Query{})
 	_, errs["a login"] = c.Login(ctx, store.Credentials{Token: "t"}, time.Minute)
 	_, errs["a wait"] = c.AwaitPlace(ctx, read, nil, &url.URL{Path: store.QueuePath(kv.Locks, "l")})
 	_, errs["a forwarded read"] = c.Forward(ctx, read, nil, &url.URL{Path: "/lease"})

@@ -12,7 +12,6 @@ import (
 	"paxos/internal/node/serve"
 	"paxos/internal/security/tlsnet"
 	"paxos/internal/store"
-	"paxos/internal/store/query"
 	"paxos/internal/store/storetest"
 	"paxos/paxos"
 	"paxos/test/support/testutil"
@@ -47,7 +46,7 @@ func (l *fakeLearner) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		(*fault)(w, r)
 		return
 	}
-	_, _ = w.Write((&query.Answer{}).Append(nil))
+	_, _ = w.Write((&store.Answer{}).Append(nil))
 }
 
 var faults = map[string]http.HandlerFunc{
@@ -73,7 +72,7 @@ func mustQuery(t *testing.T, c *Client) {
 	t.Helper()
 	ctx, cancel := context.WithTimeout(t.Context(), serve.MaxTimeout/3)
 	defer cancel()
-	_, err := c.Query(ctx, store.Read{Timeout: serve.MaxTimeout}, &query.Query{})
+	_, err := c.Query(ctx, store.Read{Timeout: serve.MaxTimeout}, &store.Query{})
 	testutil.Must(t, err)
 }
 

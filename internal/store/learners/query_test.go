@@ -5,7 +5,6 @@ import (
 
 	"paxos/internal/security/tlsnet"
 	"paxos/internal/store"
-	"paxos/internal/store/query"
 	"paxos/internal/store/storetest"
 	"paxos/test/support/testutil"
 )
@@ -16,7 +15,7 @@ func TestAgeIsUnknownIfTheLearnerOmitsIt(t *testing.T) {
 	c := New(s.Node, fixedBook{"learner1": newFakeLearner(t).address}, tlsnet.Dialer{}, nil)
 	defer c.Close()
 	read := store.Read{Freshness: store.Freshness{Consistency: store.Session}, Timeout: testutil.Patience}
-	if a, err := c.Query(t.Context(), read, &query.Query{}); err != nil || a.Source.Age != -1 {
+	if a, err := c.Query(t.Context(), read, &store.Query{}); err != nil || a.Source.Age != -1 {
 		t.Errorf("the age is %d (%v), want -1", a.Source.Age, err)
 	}
 }

@@ -10,7 +10,6 @@ import (
 
 	"paxos/client/api"
 	"paxos/internal/store"
-	"paxos/internal/store/query"
 	"paxos/internal/wire"
 	"paxos/internal/wire/calls"
 )
@@ -66,11 +65,11 @@ var errNeedsRequest = errors.New("the read needs a request")
 
 // readOnStream reads one key. If the read needs an HTTP request instead, it subtracts the time used from the attempt's
 // timeout.
-func (c *Client) readOnStream(at *attempt, read store.Read, key string) (query.Answer, error) {
+func (c *Client) readOnStream(at *attempt, read store.Read, key string) (store.Answer, error) {
 	stream := at.stream.Stream()
 	if stream == nil {
 		at.stream.Open()
-		return query.Answer{}, errNeedsRequest
+		return store.Answer{}, errNeedsRequest
 	}
 	p, _ := at.stream.CallPool.Get().(*pendingRead)
 	if p == nil {
@@ -83,24 +82,24 @@ func (c *Client) readOnStream(at *attempt, read store.Read, key string) (query.A
 	p.Deadline, p.Batch = begun.Add(c.timeoutWithMargin(at.timeout)), p.Freshness == wire.Linearizable
 	switch err := stream.Do(at.preempt, &p.Call, p); {
 	case errors.Is(err, errFull), errors.Is(err, context.DeadlineExceeded):
-		return query.Answer{}, err
+		return store.Answer{}, err
 	case err == nil && p.Kind == wire.KindAnswer:
 		if a, err := wire.DecodeAnswer(p.Answer); err == nil && a.Status != 0 {
 			return decodeFrame(a)
 		}
 	}
 	at.timeout = max(at.timeout-time.Since(begun), time.Millisecond)
-	return query.Answer{}, cmp.Or(at.preempt.Err(), errNeedsRequest)
+	return store.Answer{}, cmp.Or(at.preempt.Err(), errNeedsRequest)
 }
 
 // decodeFrame decodes an answer from a stream, and copies the data, because the frame's buffer is reused. A successful
 // answer has at most one header, the age of the learner's state.
-func decodeFrame(a wire.Answer) (query.Answer, error) {
+func decodeFrame(a wire.Answer) (store.Answer, error) {
 	if a.Status != http.StatusOK {
-		return query.Answer{}, (&Response{Status: a.Status, Body: a.Body}).Err()
+		return store.Answer{}, (&Response{Status: a.Status, Body: a.Body}).Err()
 	}
 	_, age, _ := bytes.Cut(a.Head, []byte(api.HeaderAge+":"))
-	return decodeAnswer(query.Read, bytes.Clone(a.Body), string(bytes.TrimSpace(age)))
+	return decodeAnswer(store.QueryRead, bytes.Clone(a.Body), string(bytes.TrimSpace(age)))
 }
 
 // freshness converts a consistency to its form on a stream.

@@ -15,7 +15,6 @@ import (
 	"paxos/internal/node/serve"
 	"paxos/internal/security/tlsnet"
 	"paxos/internal/store"
-	"paxos/internal/store/query"
 	"paxos/internal/store/storeio"
 	"paxos/internal/store/storetest"
 	"paxos/paxos"
@@ -61,7 +60,8 @@ func TestReadIsRefusedWhenTheStreamIsFull(t *testing.T) {
 	c, at := openSilentStream(t)
 	// An abandoned read keeps its place in the stream until its answer arrives.
 	_, _ = c.readOnStream(&at, store.Read{}, "a")
-	_, err := c.Query(t.Context(), store.Read{Timeout: time.Second}, query.Range(&kv.Range{Span: kv.Span{Key: "a"}}))
+	_, err := c.Query(t.Context(), store.Read{Timeout: time.Second},
+		store.RangeQuery(&kv.Range{Span: kv.Span{Key: "a"}}))
 	var e *serve.Error
 	if !errors.As(err, &e) || e.Code != serve.Overloaded {
 		t.Errorf("Query = %v, want Overloaded", err)
@@ -78,7 +78,7 @@ func TestQueryWithoutRoomReportsOverload(t *testing.T) {
 	c := New(s.Node, fixedBook{"learner1": learner.Listener.Addr().String()}, tlsnet.Dialer{}, nil)
 	defer c.Close()
 	(&budget.Hold{Account: c.queryLimit}).Force(maxConcurrentQueries)
-	_, err := c.Query(t.Context(), store.Read{Timeout: time.Millisecond}, &query.Query{})
+	_, err := c.Query(t.Context(), store.Read{Timeout: time.Millisecond}, &store.Query{})
 	if storeio.Problem(err).Kind() != string(serve.Overloaded) {
 		t.Error(err)
 	}

@@ -17,7 +17,6 @@ import (
 	"paxos/internal/node/httpio"
 	"paxos/internal/security/certs"
 	"paxos/internal/store"
-	"paxos/internal/store/logins"
 	"paxos/paxos"
 )
 
@@ -42,7 +41,7 @@ type callerKey struct{}
 // caller is the sender of a request, with the credentials by which Identify has authenticated it.
 type caller struct {
 	store.Caller
-	logins    *logins.Cache
+	logins    *store.LoginCache
 	proof     store.Credentials
 	unchecked bool // the login may be out of date: no learner has checked a password or token for this request
 }
@@ -148,7 +147,7 @@ func NewStreamCaller(c *gin.Context) *StreamCaller {
 }
 
 // Caller returns the stream's caller, with a login that is valid at now.
-func (s *StreamCaller) Caller(ctx context.Context, cache *logins.Cache, now time.Time) (store.Caller, error) {
+func (s *StreamCaller) Caller(ctx context.Context, cache *store.LoginCache, now time.Time) (store.Caller, error) {
 	if s.refused.CompareAndSwap(true, false) {
 		cache.Forget(s.Credentials)
 		s.login = store.Login{}

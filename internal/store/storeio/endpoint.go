@@ -13,14 +13,13 @@ import (
 	"paxos/internal/node/httpio"
 	"paxos/internal/node/serve"
 	"paxos/internal/store"
-	"paxos/internal/store/logins"
 )
 
 // Endpoint holds what all REST handlers of the store share: the node's part of the store, and its cache of logins.
 type Endpoint struct {
 	*httpio.Endpoint
 	Node   *store.Node
-	Logins *logins.Cache // nil at nodes that serve no keys
+	Logins *store.LoginCache // nil at nodes that serve no keys
 }
 
 // Reply answers with v in JSON. Use it instead of httpio.Reply for an answer that may hold keys: it shows a key that is

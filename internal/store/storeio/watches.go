@@ -18,7 +18,6 @@ import (
 	"paxos/internal/node/httpio"
 	"paxos/internal/node/serve"
 	"paxos/internal/store"
-	"paxos/internal/store/flat"
 	"paxos/paxos"
 )
 
@@ -33,19 +32,20 @@ const (
 	heartbeatEvery = 1500 * time.Millisecond
 )
 
-// ServeWatch answers GET /watch, at a learner or a client service. It subscribes to feed if limit has room for another
+// ServeWatch answers GET /watch, at a learner or a client service. It subscribes to s if limit has room for another
 // watcher, and then streams server-sent events until the watch ends.
-func (e *Endpoint) ServeWatch(c *gin.Context, feed *flat.Store, limit *store.WatchLimit) (err error) {
-	sub := flat.Subscription{Login: func(ctx context.Context, refused store.Caller) (store.Caller, error) {
+func (e *Endpoint) ServeWatch(c *gin.Context, s *store.Store, limit *store.WatchLimit) error {
+	sub, err := e.ParseWatch(c)
+	if err != nil {
+		return err
+	}
+	sub.Login = func(ctx context.Context, refused store.Caller) (store.Caller, error) {
 		proof := CredentialsOf(c.Request)
 		if cached, _ := e.Logins.Known(proof); cached.Token == refused.Token { // or another watch has replaced it
 			e.Logins.Forget(proof)
 		}
 		login, err := e.Logins.Login(ctx, proof)
 		return origin(c.Request).As(login), err
-	}}
-	if sub.Watch, err = e.ParseWatch(c); err != nil {
-		return err
 	}
 	if sub.Read, err = e.ParseRead(c); err != nil {
 		return err
@@ -54,11 +54,11 @@ func (e *Endpoint) ServeWatch(c *gin.Context, feed *flat.Store, limit *store.Wat
 		sub.ProgressEvery = heartbeatEvery
 		c.Header("Preference-Applied", heartbeat)
 	}
-	var stream *flat.Stream
+	var stream *store.Stream
 	done, err := limit.Open(CallerOf(c), store.WatchBytes)
 	if err == nil {
 		defer done()
-		stream, err = feed.Subscribe(c.Request.Context(), sub)
+		stream, err = s.Subscribe(c.Request.Context(), sub)
 	}
 	if err != nil {
 		FailWatch(c, err)
@@ -77,7 +77,7 @@ func (e *Endpoint) ServeWatch(c *gin.Context, feed *flat.Store, limit *store.Wat
 }
 
 // follow writes a stream's events, and then the reason for its end.
-func follow(ctx context.Context, stream *flat.Stream, out *EventStream) error {
+func follow(ctx context.Context, stream *store.Stream, out *EventStream) error {
 	err := stream.Follow(ctx, out)
 	switch why, ok := errors.AsType[*serve.Error](err); {
 	case store.IsCompacted(err):
@@ -90,7 +90,7 @@ func follow(ctx context.Context, stream *flat.Stream, out *EventStream) error {
 }
 
 // ParseWatch reads a request to watch.
-func (e *Endpoint) ParseWatch(c *gin.Context) (w store.Watch, err error) {
+func (e *Endpoint) ParseWatch(c *gin.Context) (w store.Subscription, err error) {
 	w.Span, err = e.watchSpan(c)
 	if err == nil {
 		w.Prev, err = httpio.Flag(c, "prev")
@@ -99,7 +99,7 @@ func (e *Endpoint) ParseWatch(c *gin.Context) (w store.Watch, err error) {
 		w.Initial, err = httpio.Flag(c, "initial")
 	}
 	if filter, given := c.GetQuery("filter"); err == nil && given {
-		if w.Only = filter; filter != "put" && filter != "delete" {
+		if w.NoPuts, w.NoDeletes = filter == "delete", filter == "put"; !w.NoPuts && !w.NoDeletes {
 			err = fmt.Errorf("parameter filter: %q is neither put nor delete", filter)
 		}
 	}
@@ -115,7 +115,7 @@ func (e *Endpoint) ParseWatch(c *gin.Context) (w store.Watch, err error) {
 	case hasFrom && w.Initial:
 		return w, httpio.BadRequest(errors.New("parameters initial and from exclude each other"),
 			"omit from: later changes follow the current keys automatically")
-	case w.Initial && w.Only == "delete":
+	case w.Initial && w.NoPuts:
 		return w, httpio.BadRequest(errors.New("parameters initial and filter=delete exclude each other"),
 			"the current keys are sent as puts: omit one of the parameters")
 	case hasFrom && (from == 0 || from > math.MaxInt64):

@@ -134,7 +134,7 @@ func (w *Workload) awaitRevisions(count int) {
 	}
 }
 
-// Mirror rebuilds the keys of a Workload from a watch that begins with the initial state (store.Watch.Initial). It
+// Mirror rebuilds the keys of a Workload from a watch that begins with the initial state (Subscription.Initial). It
 // fails at the first revision at which its keys differ from the store's.
 type Mirror struct {
 	Workload *Workload

@@ -3,7 +3,9 @@
 package storetest
 
 import (
+	"bytes"
 	"context"
+	"io"
 	"testing"
 	"time"
 
@@ -48,7 +50,7 @@ func New(t testing.TB) (*store.Store, *store.Reader) {
 			t.Error(err)
 		}
 	})
-	s := store.New(n, reads{reader})
+	s := store.New(n, reader, reads{reader})
 	s.Applied = role.machine.Applied
 	return s, reader
 }
@@ -63,6 +65,20 @@ func (r reads) Place(ctx context.Context, read store.Read, q kv.Queue, place sto
 		return place, err
 	}
 	return place.In(places), nil
+}
+
+func (r reads) OpenState(ctx context.Context, by store.Caller, _ store.Source) (io.ReadCloser, error) {
+	view, err := r.Applied(ctx, by)
+	if err != nil {
+		return nil, err
+	}
+	unrestricted, fail := view.Unrestricted()
+	if fail != nil {
+		return nil, store.FailureError(fail)
+	}
+	var state bytes.Buffer
+	_, err = unrestricted.WriteTo(&state)
+	return io.NopCloser(&state), err
 }
 
 // awaitRevision is a store.AwaitFunc that returns at any change.

@@ -26,8 +26,6 @@ import (
 	"paxos/internal/frontend/etcd"
 	"paxos/internal/node/serve"
 	"paxos/internal/store"
-	"paxos/internal/store/flat"
-	"paxos/internal/store/query"
 	"paxos/paxos"
 	"paxos/test/support/ports"
 	"paxos/test/support/testutil"
@@ -97,12 +95,12 @@ func (c *Cluster) status() *edge.Status {
 	return &status
 }
 
-// Query implements query.Source.
-func (c *Cluster) Query(ctx context.Context, r store.Read, q *query.Query) (query.Answer, error) {
+// Query implements store.Querier.
+func (c *Cluster) Query(ctx context.Context, r store.Read, q *store.Query) (store.Answer, error) {
 	if r.Consistency != store.Session && c.status().Leader == "" {
-		return query.Answer{}, &serve.Error{Code: serve.NoQuorum, Detail: "no majority of the members runs"}
+		return store.Answer{}, &serve.Error{Code: serve.NoQuorum, Detail: "no majority of the members runs"}
 	}
-	return c.node.Store.Source.Query(ctx, r, q)
+	return c.node.Store.Query(ctx, r, q)
 }
 
 // URL is the member's endpoint.
@@ -116,11 +114,12 @@ func (m *Member) Start() error {
 		return nil
 	}
 	c := m.cluster
-	parts, settings, options := *c.node.Parts, *c.node.Settings, c.node.Store.Options
+	parts, settings, first := *c.node.Parts, *c.node.Settings, c.node.Store
 	nodeSettings := *settings.Settings
-	nodeSettings.ID, settings.Settings, options.Source = m.id, &nodeSettings, c
+	nodeSettings.ID, settings.Settings = m.id, &nodeSettings
 	registry := metrics.New(string(m.id), string(paxos.ClientRole))
-	parts.Settings, parts.Store = &settings, flat.New(options)
+	parts.Settings, parts.Store = &settings, store.New(first.Node, c, first.Reads)
+	parts.Store.Logins = first.Logins
 	parts.Status, parts.Metrics = c.status, registry.Handler()
 	parts.Requests = registry.Requests(requestsMetric, "Requests.", "seconds", "Their time.")
 	server, err := etcd.New(&parts)

@@ -3,9 +3,7 @@
 package edgetest
 
 import (
-	"bytes"
 	"context"
-	"io"
 	"log"
 	"net"
 	"net/http"
@@ -20,9 +18,6 @@ import (
 	"paxos/internal/frontend/edge"
 	"paxos/internal/store"
 	"paxos/internal/store/catalog"
-	"paxos/internal/store/flat"
-	"paxos/internal/store/logins"
-	"paxos/internal/store/query"
 	"paxos/internal/store/storetest"
 	"paxos/paxos"
 )
@@ -40,30 +35,23 @@ type Node struct {
 
 // New returns a node with an empty store. The node stops when the test ends.
 func New(t testing.TB) *Node {
-	writes, reader := storetest.New(t)
+	s, reader := storetest.New(t)
 	n := &Node{Reader: reader}
 	n.CurrentStatus.Store(&edge.Status{
 		Cluster:   paxos.ClusterID{1},
 		Leader:    "127.0.0.1:3001",
 		Ballot:    1,
 		Proposers: []edge.Proposer{{ID: "proposer1", Address: "127.0.0.1:3001"}},
-		Members:   []edge.Member{{ID: writes.Settings.ID, URL: "http://127.0.0.1:2379"}},
+		Members:   []edge.Member{{ID: s.Settings.ID, URL: "http://127.0.0.1:2379"}},
 	})
 	n.Parts = &edge.Parts{
-		Settings: writes.Settings,
-		Store: flat.New(flat.Options{
-			Writes: writes,
-			Source: query.Learner{Reader: reader},
-			Logins: logins.New(writes.Node, reader),
-			OpenState: func(ctx context.Context, by store.Caller, _ store.Source) (io.ReadCloser, error) {
-				return openState(ctx, reader, by)
-			},
-		}),
-		Status:  n.CurrentStatus.Load,
-		Refuse:  func(*http.Request) error { return nil },
-		Metrics: metrics.NewUnlabelled().Handler(),
-		Limits:  func(context.Context) (api.Limits, error) { return api.Limits{StateBytes: StateLimit}, nil },
-		Log:     log.New(failingWriter{t}, "", 0),
+		Settings: s.Settings,
+		Store:    s,
+		Status:   n.CurrentStatus.Load,
+		Refuse:   func(*http.Request) error { return nil },
+		Metrics:  metrics.NewUnlabelled().Handler(),
+		Limits:   func(context.Context) (api.Limits, error) { return api.Limits{StateBytes: StateLimit}, nil },
+		Log:      log.New(failingWriter{t}, "", 0),
 	}
 	n.HandshakeFailed = func(error) {}
 	n.Catalog = catalog.New(catalog.Options{
@@ -75,20 +63,6 @@ func New(t testing.TB) *Node {
 		Log:      storetest.Log{TB: t},
 	})
 	return n
-}
-
-func openState(ctx context.Context, reader *store.Reader, by store.Caller) (io.ReadCloser, error) {
-	view, err := reader.Applied(ctx, by)
-	if err != nil {
-		return nil, err
-	}
-	unrestricted, fail := view.Unrestricted()
-	if fail != nil {
-		return nil, store.FailureError(fail)
-	}
-	var state bytes.Buffer
-	_, err = unrestricted.WriteTo(&state)
-	return io.NopCloser(&state), err
 }
 
 // failingWriter fails the test with whatever is written to it.
