@@ -6,7 +6,8 @@ import (
 	"paxos/internal/base/silence"
 )
 
-// These types describe nodes and members. Package api documents them.
+// These types describe nodes and members. Package api documents them. A type that no method of Client uses needs no
+// alias here.
 type (
 	ClusterVersion = api.ClusterVersion
 	Disk           = api.Disk

@@ -16,6 +16,7 @@ import (
 	"paxos/internal/kv"
 	"paxos/internal/kvjson"
 	"paxos/internal/wire"
+	"paxos/internal/wire/httpcall"
 	"paxos/paxos"
 )
 
@@ -284,13 +285,13 @@ func (ch *change) toHTTP(req *request) (err error) {
 		req.path, text = "/kv/"+escapeKey(ch.key), map[string]any{"increment": strconv.FormatInt(ch.delta, 10)}
 	case kindTxn:
 		if err := kvjson.CheckDeletes(&ch.input); err != nil {
-			return &callError{ErrBadRequest, err}
+			return httpcall.NewError(ErrBadRequest, err)
 		}
 		req.path, text = "/txn", ch.input.Shown()
 	}
 	req.method = http.MethodPost
 	if req.body, err = marshal(text); err != nil {
-		return &callError{ErrBadRequest, err}
+		return httpcall.NewError(ErrBadRequest, err)
 	}
 	return nil
 }
@@ -300,7 +301,7 @@ func (ch *change) toHTTP(req *request) (err error) {
 func (ch *change) deleteToHTTP(req *request) error {
 	if span, err := txnConverter.Span(ch.span); err == nil {
 		if err = kvjson.CheckDelete(span, false); err != nil && !ch.all {
-			return &callError{ErrBadRequest, err}
+			return httpcall.NewError(ErrBadRequest, err)
 		} else if err != nil {
 			req.query.Set("all", "")
 		}

@@ -4,19 +4,14 @@ import (
 	"cmp"
 	"context"
 	"crypto/tls"
-	"encoding/json"
 	"errors"
-	"fmt"
 	"net"
 	"net/http"
-	"net/url"
-	"strings"
 	"sync/atomic"
 	"time"
 
-	"paxos/client/api"
 	"paxos/internal/base/network"
-	"paxos/internal/base/silence"
+	"paxos/internal/wire/httpcall"
 	"paxos/paxos"
 )
 
@@ -46,8 +41,6 @@ type Client struct {
 	latestToken   tokenCache    // for reads with the consistency Session
 	writeStreams  streamSet
 	readStreams   streamSet // apart from writeStreams, so that no read waits behind a blocked write
-
-	nodesCluster atomic.Pointer[paxos.Lineage] // set by BindNodes
 }
 
 // Option configures a Client in [New].
@@ -66,12 +59,8 @@ type DialFunc func(ctx context.Context, network, address string) (net.Conn, erro
 func WithDialer(dial DialFunc) Option { return func(c *Client) { c.dial = dial } }
 
 const (
-	dialTimeout           = time.Second      // to connect to one address
-	leaderTimeout         = time.Second      // for a proposer to say whether it leads
-	defaultCallTimeout    = 10 * time.Second // for a call without a deadline
-	defaultServiceTimeout = 2 * time.Second  // a service answers within this time by default
-	maxServiceTimeout     = 60 * time.Second // the longest timeout that a service accepts
-	maxAnswerBytes        = 64 << 20         // bytes of an answer
+	dialTimeout           = time.Second     // to connect to one address
+	defaultServiceTimeout = 2 * time.Second // a service answers within this time by default
 )
 
 // New returns a Client for the client services at the given addresses, each a host:port or a URL.
@@ -108,7 +97,7 @@ func New(addresses []string, opts ...Option) (*Client, error) {
 		transport.DialTLSContext = c.dialTLS
 	}
 	for _, a := range addresses {
-		base, err := c.baseURL(a)
+		base, err := httpcall.BaseURL(a, c.tlsConfig != nil)
 		if err != nil {
 			return nil, err
 		}
@@ -135,48 +124,4 @@ func (c *Client) Close() {
 	if c.network != nil {
 		c.network.EndLookups()
 	}
-}
-
-func (c *Client) baseURL(address string) (string, error) {
-	text := strings.TrimRight(strings.TrimSpace(address), "/")
-	if !strings.Contains(text, "://") {
-		if _, port, err := net.SplitHostPort(text); err != nil || port == "" {
-			return "", fmt.Errorf("address %q is not host:port", address)
-		}
-		scheme := "http://"
-		if c.tlsConfig != nil {
-			scheme = "https://"
-		}
-		text = scheme + text
-	}
-	u, err := url.Parse(text)
-	if err != nil || u.Host == "" || u.Scheme != "http" && u.Scheme != "https" || u.RawQuery != "" {
-		return "", fmt.Errorf("address %q is neither host:port nor an http URL", address)
-	}
-	return text, nil
-}
-
-func isProblem(response *http.Response) bool {
-	return strings.HasPrefix(response.Header.Get("Content-Type"), "application/problem+json")
-}
-
-// problemOf decodes an error response. A body that is not problem+json comes from a proxy or
-// another server, and is described by its status.
-func problemOf(response *http.Response, text []byte) *Problem {
-	var p Problem
-	if isProblem(response) && json.Unmarshal(text, &p) == nil {
-		p.Status = response.StatusCode
-		api.RestoreKeys(&p)
-		return &p
-	}
-	if isTLSRequired(response.StatusCode, text) {
-		return &Problem{Title: http.StatusText(response.StatusCode), Status: response.StatusCode,
-			Detail: response.Request.URL.Host + " speaks TLS only", Hint: silence.UseTLSHint}
-	}
-	p = Problem{Title: http.StatusText(response.StatusCode), Status: response.StatusCode,
-		Detail: fmt.Sprintf("%s answers %s", response.Request.URL.Host, response.Status)}
-	if response.StatusCode == http.StatusNotFound {
-		p.Hint = "this may be an etcd or Consul port: use the REST port of a client service, such as 6001"
-	}
-	return &p
 }

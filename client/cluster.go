@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"net/http"
 
+	"paxos/internal/wire/nodeclient"
 	"paxos/paxos"
 )
 
@@ -11,17 +12,10 @@ import (
 // [ErrConflict]. A restore or a recovery changes a cluster's id. The zero id turns the check off.
 func WithCluster(id paxos.ClusterID) Option { return func(c *Client) { c.cluster = id } }
 
-// BindNodes sends a cluster's id with the calls that take a node's address, such as [Client.Snapshot]. A node of
-// another cluster then refuses them with [ErrConflict]. Pass [Members.Lineage] before you use the members' addresses: a
-// node of another cluster may have taken over the address of a dead member. The zero Lineage removes the binding.
-func (c *Client) BindNodes(cluster paxos.Lineage) { c.nodesCluster.Store(&cluster) }
-
-// nodesHTTP returns the HTTP client for the calls that take a node's address.
-func (c *Client) nodesHTTP() *http.Client {
-	if cluster := c.nodesCluster.Load(); cluster != nil {
-		return bind(c.http, *cluster)
-	}
-	return c.http
+// NodeClientOf returns a client for single nodes that shares c's connections and credentials. It serves this module's
+// own programs, such as paxosctl, and may change in any release.
+func NodeClientOf(c *Client) *nodeclient.Client {
+	return &nodeclient.Client{HTTP: c.http, IsSecure: c.tlsConfig != nil}
 }
 
 // bind returns a copy of base whose requests carry the cluster's id. If cluster is zero, it returns base.
@@ -34,7 +28,7 @@ func bind(base *http.Client, cluster paxos.Lineage) *http.Client {
 	return &h
 }
 
-// clusterTransport sets HeaderCluster in each request that lacks it, so BindNodes overrides WithCluster.
+// clusterTransport sets HeaderCluster in each request that lacks it, so a node client's binding wins.
 type clusterTransport struct {
 	next    http.RoundTripper
 	cluster string

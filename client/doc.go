@@ -20,8 +20,7 @@
 //   - Let keys expire with [Client.Grant] and [WithLease].
 //   - Coordinate processes with [Client.Lock] and [Client.Election].
 //
-// [Client.Send] and [Client.Read] append values to the log and read them in order. Methods that
-// take an address, such as [Client.Health], administer the node at that address.
+// [Client.Send] and [Client.Read] append values to the log and read them in order.
 //
 // Leases and idempotency keys expire in log time, the cluster's clock as the log records it.
 //

@@ -7,6 +7,8 @@ import (
 	"iter"
 	"net/http"
 	"slices"
+
+	"paxos/internal/wire/httpcall"
 )
 
 // Election chooses one leader at a time among any number of processes. It is a lock whose holder
@@ -60,7 +62,7 @@ func (e Election) Leader(ctx context.Context, opts ...ReadOption) (Place, error)
 	case err != nil:
 		return Place{}, err
 	case q.Holder == nil:
-		return Place{}, &callError{ErrNotFound, fmt.Errorf("nobody leads %q", e.name)}
+		return Place{}, httpcall.NewError(ErrNotFound, fmt.Errorf("nobody leads %q", e.name))
 	}
 	return *q.Holder, nil
 }
@@ -88,7 +90,7 @@ func (e Election) ObserveWithStatus(ctx context.Context, status func(error)) ite
 			q, err := e.Queue(ctx)
 			for err != nil && ctx.Err() == nil && e.c.isTransient(err) {
 				status(err)
-				if isCertificateRefused(err) { // Queue has returned at once
+				if httpcall.IsCertificateRefused(err) { // Queue has returned at once
 					sleepJitter(ctx, longestPause)
 				}
 				q, err = e.Queue(ctx)

@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"paxos/internal/base/sleep"
+	"paxos/internal/wire/httpcall"
 	"paxos/paxos"
 )
 
@@ -76,7 +77,7 @@ func (c *Client) TryLock(ctx context.Context, name string, opts ...LockOption) (
 		if q.Holder.Value == "" {
 			holder = fmt.Sprintf("the lease %v", q.Holder.Lease)
 		}
-		return nil, &callError{ErrConflict, fmt.Errorf("the lock %q is held by %s", name, holder)}
+		return nil, httpcall.NewError(ErrConflict, fmt.Errorf("the lock %q is held by %s", name, holder))
 	}
 	ctx, cancel := context.WithTimeout(ctx, shortTimeout)
 	defer cancel()
@@ -126,7 +127,8 @@ func (c *Client) release(ctx context.Context, pathPrefix, name string, token uin
 
 func queuePath(pathPrefix, name string) (string, error) {
 	if _, err := keyPath(name); err != nil {
-		return "", &callError{ErrBadRequest, fmt.Errorf("the name of a lock must be non-empty UTF-8 text: %q", name)}
+		return "", httpcall.NewError(ErrBadRequest,
+			fmt.Errorf("the name of a lock must be non-empty UTF-8 text: %q", name))
 	}
 	return pathPrefix + url.PathEscape(name), nil
 }
@@ -217,7 +219,7 @@ func (e *queueEntry) monitor(path string, every time.Duration) {
 		err := e.c.retry(attemptCtx, e.c.readRequest(path, nil), &q)
 		done()
 		if err == nil && (q.Holder == nil || q.Holder.Token != e.place.Token) {
-			gone := error(&callError{ErrConflict, fmt.Errorf("%q is no longer held: %w", e.place.Name, errKeyGone)})
+			gone := httpcall.NewError(ErrConflict, fmt.Errorf("%q is no longer held: %w", e.place.Name, errKeyGone))
 			if _, err := e.c.KeepAlive(e.ctx, e.place.Lease); errors.Is(err, ErrNotFound) {
 				gone = err
 			}
@@ -255,7 +257,7 @@ func (e *queueEntry) wait(ctx context.Context, path, value string) error {
 		case e.ctx.Err() != nil:
 			return context.Cause(e.ctx)
 		case ctx.Err() != nil && e.place.Token != 0:
-			return &callError{ErrConflict, &waitError{e.place, ctx.Err()}}
+			return httpcall.NewError(ErrConflict, &waitError{e.place, ctx.Err()})
 		case err != nil && (ctx.Err() != nil || storeIsFull(err) ||
 			!e.c.isTransient(err) && !errors.Is(err, ErrUnknown)):
 			return err
@@ -292,7 +294,7 @@ func (e *queueEntry) join(ctx context.Context, path, value string) error {
 		Value string  `json:"value,omitempty"`
 	}{e.place.Lease, value})
 	if err != nil {
-		return &callError{ErrBadRequest, err}
+		return httpcall.NewError(ErrBadRequest, err)
 	}
 	req := writeRequest(http.MethodPost, path, body, []WriteOption{Key(e.key)})
 	req.query.Set("queue", "")
@@ -321,8 +323,8 @@ func (e *queueEntry) poll(ctx context.Context, path string) error {
 	}
 	place, ok := findPlace(q, func(p Place) bool { return p.Token == e.place.Token })
 	if !ok {
-		return &callError{ErrConflict, fmt.Errorf(
-			"the place in the queue of %q is gone: its lease has ended, or it was released", e.place.Name)}
+		return httpcall.NewError(ErrConflict, fmt.Errorf(
+			"the place in the queue of %q is gone: its lease has ended, or it was released", e.place.Name))
 	}
 	e.place = place
 	return nil

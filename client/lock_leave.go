@@ -5,6 +5,8 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+
+	"paxos/internal/wire/httpcall"
 )
 
 // A caller that holds a lock, or waits for it, has a place in the lock's queue. A token identifies the place, and a
@@ -17,7 +19,8 @@ func notAcquired(ctx context.Context, name string) error {
 	if err == nil {
 		err = context.DeadlineExceeded
 	}
-	return &callError{ErrUnavailable, fmt.Errorf("gave up on %q: no service confirmed the lock in time: %w", name, err)}
+	return httpcall.NewError(ErrUnavailable,
+		fmt.Errorf("gave up on %q: no service confirmed the lock in time: %w", name, err))
 }
 
 // abandon leaves the queue after the wait for a lock has failed with the error why. It returns the error for the
@@ -40,7 +43,7 @@ func (e *queueEntry) abandon(ctx context.Context, why error) error {
 		return why
 	}
 	// The place may still acquire the lock, until its lease ends.
-	return &callError{ErrUnknown, fmt.Errorf("%s; leaving the queue failed too: %w", cause(why), err)}
+	return httpcall.NewError(ErrUnknown, fmt.Errorf("%s; leaving the queue failed too: %w", httpcall.Cause(why), err))
 }
 
 // releasePlace releases the place without revoking its lease, even if it is unknown whether the place was taken.
@@ -84,7 +87,7 @@ func (e *queueEntry) leave(ctx context.Context) error {
 		_, err = e.c.release(ctx, e.pathPrefix, e.place.Name, e.Token(), nil)
 	}
 	if errors.Is(err, ErrNotFound) {
-		return &callError{ErrConflict, fmt.Errorf("%q was already lost: %w", e.place.Name, err)}
+		return httpcall.NewError(ErrConflict, fmt.Errorf("%q was already lost: %w", e.place.Name, err))
 	}
 	if err == nil && errors.Is(before, errKeyGone) {
 		return before

@@ -9,7 +9,6 @@ import (
 	"net/url"
 	"strings"
 
-	"paxos/client/api"
 	"paxos/internal/base/network"
 )
 
@@ -45,7 +44,7 @@ func (c *Client) authorize(given []string) error {
 	}
 	t := authTransport{RoundTripper: cmp.Or(c.http.Transport, http.DefaultTransport), authorization: c.authorization}
 	for i, address := range given {
-		u, _ := url.Parse(c.addresses[i]) // baseURL has parsed it
+		u, _ := url.Parse(c.addresses[i]) // New has parsed it
 		if strings.Contains(address, "://") {
 			t.allowsPlain = t.allowsPlain || u.Scheme == "http"
 		} else if !isPrivate(u) {
@@ -55,12 +54,6 @@ func (c *Client) authorize(given []string) error {
 	h := *c.http
 	h.Transport, c.http = t, &h
 	return nil
-}
-
-// hasLoginEnded reports whether a service refused a request because its cached login for the caller is no longer valid.
-func hasLoginEnded(err error) bool {
-	p, ok := errors.AsType[*Problem](err)
-	return ok && p.Detail == api.DetailLoginEnded
 }
 
 // isPrivate reports whether no other host can read a request to u.

@@ -30,8 +30,8 @@ func TestCredentialsNeedTLSOrAnExplicitHTTPAddress(t *testing.T) {
 		if err != nil {
 			continue
 		}
-		_, _ = c.Health(t.Context(), address) // the headerSpy answers nothing
-		_, _ = c.Health(t.Context(), "10.0.0.2:5001")
+		_, _ = client.NodeClientOf(c).Health(t.Context(), address) // the headerSpy answers nothing
+		_, _ = client.NodeClientOf(c).Health(t.Context(), "10.0.0.2:5001")
 		if sent[address[strings.LastIndex(address, "/")+1:]] != want.toItself ||
 			sent["10.0.0.2:5001"] != want.toOthers {
 			t.Errorf("%s: password sent per host = %v, want %+v", address, sent, want)

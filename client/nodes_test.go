@@ -12,6 +12,7 @@ import (
 
 	"paxos/client"
 	"paxos/gossip"
+	"paxos/internal/wire/nodeclient"
 	"paxos/paxos"
 	"paxos/test/support/ports"
 )
@@ -98,20 +99,21 @@ func TestLeaderWithTheHigherBallotIsChosen(t *testing.T) {
 	if l, err := c.Leader(t.Context()); err != nil || l.Node != "proposer2" {
 		t.Errorf("Leader() = %+v, %v; want proposer2", l, err)
 	}
-	_, err := c.LeaderAmong(t.Context(), []string{follower, ports.Closed(t)})
+	_, err := client.NodeClientOf(c).LeaderAmong(t.Context(), []string{follower, ports.Closed(t)})
 	if !errors.Is(err, client.ErrUnavailable) || !strings.Contains(err.Error(), "proposer3 hears 1 acceptor of 2 needed") || !strings.Contains(err.Error(), "refused") {
 		t.Errorf("nobody leads: %v", err)
 	}
 	hanging := strings.TrimPrefix(startService(t,
 		func(_ http.ResponseWriter, r *http.Request) { <-r.Context().Done() }), "http://")
-	if l, err := c.LeaderAmong(t.Context(), []string{hanging, current}); err != nil || l.Node != "proposer2" {
+	if l, err := client.NodeClientOf(c).LeaderAmong(t.Context(), []string{hanging, current}); err != nil ||
+		l.Node != "proposer2" {
 		t.Errorf("while another proposer hangs: %+v, %v", l, err)
 	}
-	l, err := c.LeaderAmong(t.Context(), []string{hanging, follower})
+	l, err := client.NodeClientOf(c).LeaderAmong(t.Context(), []string{hanging, follower})
 	if !strings.Contains(err.Error(), "gave no answer within 1") || strings.Contains(err.Error(), "context") || l.Node != "proposer3" || l.Leading {
 		t.Errorf("nobody leads, while another proposer hangs: %+v, %v", l, err)
 	}
-	if _, err := c.LeaderAmong(t.Context(), nil); !errors.Is(err, client.ErrUnavailable) {
+	if _, err := client.NodeClientOf(c).LeaderAmong(t.Context(), nil); !errors.Is(err, client.ErrUnavailable) {
 		t.Errorf("no addresses: %v", err)
 	}
 }
@@ -124,16 +126,18 @@ func TestRefusedInitIsAConflictWithAReason(t *testing.T) {
 			fmt.Fprint(w, body)
 		})
 	}
-	_, err := c.Initialise(t.Context(), answer(409, `{"message":"initialised","progress":"refused","why":"a lost disk"}`))
+	_, err := client.NodeClientOf(c).Initialise(t.Context(),
+		answer(409, `{"message":"initialised","progress":"refused","why":"a lost disk"}`))
 	var p *client.Problem
 	if !errors.Is(err, client.ErrConflict) || !errors.As(err, &p) || p.Detail != "a lost disk" {
 		t.Error(err)
 	}
-	i, err := c.Initialise(t.Context(), answer(202, `{"progress":"forming","waiting":["acceptor2"]}`))
-	if err != nil || i.Progress != "forming" || !slices.Equal(i.Waiting, []paxos.NodeID{"acceptor2"}) {
+	i, err := client.NodeClientOf(c).Initialise(t.Context(),
+		answer(202, `{"progress":"forming","waiting":["acceptor2"]}`))
+	if err != nil || i.Progress != paxos.InitForming || !slices.Equal(i.Waiting, []paxos.NodeID{"acceptor2"}) {
 		t.Errorf("Initialise() = %+v, %v; want forming, waiting for acceptor2", i, err)
 	}
-	if _, err := c.Initialise(t.Context(), "nonsense"); !errors.Is(err, client.ErrBadRequest) {
+	if _, err := client.NodeClientOf(c).Initialise(t.Context(), "nonsense"); !errors.Is(err, client.ErrBadRequest) {
 		t.Error(err)
 	}
 }
@@ -153,7 +157,8 @@ func TestEventsAreFollowedUntilTheNodeGoesAway(t *testing.T) {
 	c := connect(t, ports.Closed(t))
 	var got []paxos.Number
 	var last error
-	for e, err := range c.Follow(t.Context(), address, client.Events{FromStart: true, Kinds: []string{"chosen", "elected"}}) {
+	for e, err := range client.NodeClientOf(c).Follow(t.Context(), address,
+		nodeclient.Events{FromStart: true, Kinds: []string{"chosen", "elected"}}) {
 		if last = err; err == nil {
 			got = append(got, e.Number)
 		}
@@ -161,7 +166,7 @@ func TestEventsAreFollowedUntilTheNodeGoesAway(t *testing.T) {
 	if len(got) != 3 || !errors.Is(last, client.ErrUnavailable) || request != "follow=1&kind=chosen%2Celected&since=0" {
 		t.Errorf("got the events %v and %v for the query %s; want 3 events and ErrUnavailable", got, last, request)
 	}
-	for _, err := range c.Follow(t.Context(), address, client.Events{Kinds: []string{"no"}}) {
+	for _, err := range client.NodeClientOf(c).Follow(t.Context(), address, nodeclient.Events{Kinds: []string{"no"}}) {
 		if p := (*client.Problem)(nil); !errors.As(err, &p) {
 			t.Errorf("a refusal: %v", err)
 		}

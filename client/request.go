@@ -4,19 +4,15 @@ import (
 	"bytes"
 	"context"
 	"errors"
-	"fmt"
-	"io"
-	"maps"
 	"net/http"
-	"net/http/httptrace"
 	"net/url"
-	"sync/atomic"
 	"time"
 
 	json "github.com/go-json-experiment/json/v1" // behaves like encoding/json, and decodes twice as fast
 
 	"paxos/client/api"
 	"paxos/internal/base/silence"
+	"paxos/internal/wire/httpcall"
 )
 
 // request describes a call, independently of the address that it is sent to.
@@ -27,7 +23,6 @@ type request struct {
 	write          bool // it may change the state
 	idempotent     bool // sending it twice is safe
 	acceptsTimeout bool // the endpoint accepts ?timeout=
-	okStatus       int  // an error status whose body is a normal answer, or 0
 	isStoreCall    bool // it goes to the key-value store
 	isRenewal      bool // it keeps a lease alive, so it outlasts a refused certificate
 	header         http.Header
@@ -44,7 +39,7 @@ type request struct {
 type timeBudget struct {
 	ctx      context.Context
 	deadline time.Time // never after ctx's deadline
-	implicit bool      // ctx has no deadline, so deadline comes from defaultCallTimeout
+	implicit bool      // ctx has no deadline, so deadline comes from httpcall.DefaultTimeout
 	now      time.Time // cached, because reading the clock costs as much as a lock
 }
 
@@ -55,7 +50,7 @@ func newTimeBudget(ctx context.Context) timeBudget {
 	if deadline, has := ctx.Deadline(); has {
 		return timeBudget{ctx, deadline, false, now}
 	}
-	return timeBudget{ctx, now.Add(defaultCallTimeout), true, now}
+	return timeBudget{ctx, now.Add(httpcall.DefaultTimeout), true, now}
 }
 
 func (b timeBudget) expired() bool { return b.ctx.Err() != nil || !time.Now().Before(b.deadline) }
@@ -90,8 +85,7 @@ func (b timeBudget) serviceTimeout() time.Duration {
 	if b.implicit && left > defaultServiceTimeout {
 		return 0
 	}
-	left -= min(100*time.Millisecond, left/4)
-	return min(max(left, time.Millisecond), maxServiceTimeout).Round(time.Microsecond)
+	return httpcall.NodeTimeout(left)
 }
 
 // call sends a request to each address at most once, and decodes the first successful response into answer.
@@ -110,7 +104,7 @@ func (c *Client) tryAll(b timeBudget, req *request, answer any) error {
 		}
 		at := (first + i) % len(c.addresses)
 		next, err := c.tryOne(b.forAttempt(req, len(c.addresses)-i), at, req, answer)
-		if err != nil && hasLoginEnded(err) { // the service has dropped that login, and will log in again
+		if err != nil && httpcall.HasLoginEnded(err) { // the service has dropped that login, and will log in again
 			next, err = c.tryOne(b.forAttempt(req, len(c.addresses)-i), at, req, answer)
 		}
 		if err == nil {
@@ -171,68 +165,47 @@ func (c *Client) tryOne(b timeBudget, at int, req *request, answer any) (next bo
 // address.
 func (c *Client) tryHTTP(ctx context.Context, base string, req *request, timeout time.Duration,
 	answer any) (next bool, err error) {
-	var connected, written atomic.Bool
-	traced := httptrace.WithClientTrace(ctx, &httptrace.ClientTrace{
-		GotConn: func(httptrace.GotConnInfo) { connected.Store(true) }, WroteHeaders: func() { written.Store(true) }})
-	start := time.Now()
-	response, err := c.send(traced, base, req, timeout)
+	call := req.httpRequest()
+	if req.body != nil {
+		call.Body = bytes.NewReader(req.body)
+	}
+	if req.acceptsTimeout {
+		call.Timeout = timeout
+	}
+	text, _, err := call.Do(ctx, c.http, base)
 	if err != nil {
-		// HTTP/2, which WithHTTPClient may enable, calls WroteHeaders only after the write, and may
-		// return at the deadline before that. So a timeout after connecting is unknown too.
-		if req.write && !silence.CertRejected(err) && (written.Load() || connected.Load() && ctx.Err() != nil) {
-			return req.idempotent, &callError{ErrUnknown, silence.Describe(base, time.Since(start), err)}
-		}
-		// The request is a read, or no service received it: nothing changed.
-		return true, noAnswerError(base, time.Since(start), err)
+		return req.mayTryNext(err), err
 	}
-	defer func() { _ = response.Body.Close() }()
-	text, err := io.ReadAll(io.LimitReader(response.Body, maxAnswerBytes))
-	if err == nil && response.StatusCode >= 300 && (response.StatusCode != req.okStatus || isProblem(response)) {
-		return req.refusalError(problemOf(response, text))
+	if err := json.Unmarshal(text, answer); err != nil {
+		return req.unreadableAnswerError(base, err)
 	}
-	if err == nil {
-		err = json.Unmarshal(text, answer)
+	api.RestoreKeys(answer)
+	return false, nil
+}
+
+// httpRequest returns the request's form for HTTP, without a body and a timeout.
+func (req *request) httpRequest() httpcall.Request {
+	return httpcall.Request{Method: req.method, Path: req.path, Query: req.query, Header: req.header,
+		IsWrite: req.write, IsStoreCall: req.isStoreCall}
+}
+
+// mayTryNext reports whether the request may go to another address after an attempt has failed with err.
+func (req *request) mayTryNext(err error) bool {
+	if errors.Is(err, ErrUnknown) {
+		return req.idempotent
 	}
-	if err == nil {
-		api.RestoreKeys(answer)
-		return false, nil
-	}
-	return req.unreadableAnswerError(base, err)
+	p, hasAnswered := errors.AsType[*Problem](err)
+	return !hasAnswered || isServiceSpecific(p)
 }
 
 // refusalError converts a service's problem to an error. next reports whether the caller may try another address.
 func (req *request) refusalError(p *Problem) (next bool, err error) {
-	class := req.classify(p)
-	return isServiceSpecific(p) || req.idempotent && class == ErrUnknown, &callError{class, p}
+	err = req.httpRequest().Refusal(p)
+	return req.mayTryNext(err), err
 }
 
 // unreadableAnswerError returns the error for an answer that could not be read. A write may have been applied.
 func (req *request) unreadableAnswerError(base string, err error) (next bool, _ error) {
-	err = fmt.Errorf("%s: read the answer: %w", base, err)
-	if req.write {
-		return req.idempotent, &callError{ErrUnknown, err}
-	}
-	return true, &callError{ErrUnavailable, err}
-}
-
-// send makes one HTTP request. It passes on a non-zero timeout if the endpoint accepts one.
-func (c *Client) send(ctx context.Context, base string, req *request, timeout time.Duration) (*http.Response, error) {
-	query := url.Values{}
-	maps.Copy(query, req.query)
-	if req.acceptsTimeout && timeout != 0 {
-		query.Set("timeout", timeout.String())
-	}
-	target := base + req.path
-	if len(query) > 0 {
-		target += "?" + query.Encode()
-	}
-	httpReq, err := http.NewRequestWithContext(ctx, req.method, target, bytes.NewReader(req.body))
-	if err != nil {
-		return nil, err
-	}
-	if req.body != nil {
-		httpReq.Header.Set("Content-Type", "application/json")
-	}
-	maps.Copy(httpReq.Header, req.header)
-	return c.http.Do(httpReq)
+	err = req.httpRequest().Unreadable(base, err)
+	return req.mayTryNext(err), err
 }

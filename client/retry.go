@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"paxos/internal/base/sleep"
+	"paxos/internal/wire/httpcall"
 	"paxos/paxos"
 )
 
@@ -60,7 +61,7 @@ func (req *request) retryable(err error) bool {
 		return false // lasts until data is deleted or idempotency keys expire
 	}
 	return errors.Is(err, ErrUnavailable) || errors.Is(err, ErrUnknown) && req.idempotent ||
-		req.isRenewal && isCertificateRefused(err)
+		req.isRenewal && httpcall.IsCertificateRefused(err)
 }
 
 // finalError returns the error of a call whose last attempt failed with last. The argument unknown is the ErrUnknown of

@@ -11,6 +11,7 @@ import (
 	"unicode/utf8"
 
 	"paxos/internal/kv"
+	"paxos/internal/wire/httpcall"
 	"paxos/paxos"
 )
 
@@ -57,7 +58,7 @@ func (c *Client) Send(ctx context.Context, value string, opts ...SendOption) (Se
 		o.send(&s)
 	}
 	if !utf8.ValidString(value) || !utf8.ValidString(s.key) {
-		return Sent{}, &callError{ErrBadRequest, errors.New("values and keys must be UTF-8 text")}
+		return Sent{}, httpcall.NewError(ErrBadRequest, errors.New("values and keys must be UTF-8 text"))
 	}
 	w := &sendCommand{value: value, key: s.key}
 	req := request{write: true, idempotent: s.key != "", acceptsTimeout: !s.noWait}

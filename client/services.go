@@ -3,6 +3,8 @@ package client
 import (
 	"context"
 	"net/http"
+
+	"paxos/internal/wire/httpcall"
 )
 
 // Register adds an instance of a service to the catalog until its lease ends. It replaces any instance with the same ID
@@ -10,7 +12,7 @@ import (
 func (c *Client) Register(ctx context.Context, r Registration) (i Instance, err error) {
 	body, err := marshal(r)
 	if err != nil {
-		return i, &callError{ErrBadRequest, err}
+		return i, httpcall.NewError(ErrBadRequest, err)
 	}
 	req := writeRequest(http.MethodPost, "/services", body, []WriteOption{WithoutKey()})
 	req.idempotent = true // a second registration changes nothing

@@ -28,8 +28,3 @@ func (c *Client) Usage(ctx context.Context, prefix string, limit int, opts ...Re
 	req.query.Set("limit", strconv.Itoa(limit))
 	return u, c.retry(ctx, req, &u)
 }
-
-// SlowRequests returns the latest slow requests at the client service or learner at address. Only root may call it.
-func (c *Client) SlowRequests(ctx context.Context, address string) (s SlowRequests, err error) {
-	return s, c.get(ctx, address, "/slow", &s)
-}

@@ -4,25 +4,15 @@ import (
 	"errors"
 	"slices"
 	"strings"
-	"time"
 
 	"paxos/internal/base/silence"
+	"paxos/internal/wire/httpcall"
 )
-
-// noAnswerError returns the error of a request that failed with err at the URL base, and has changed nothing.
-func noAnswerError(base string, waited time.Duration, err error) error {
-	return noAnswerErrors{silence.Describe(base, waited, err)}.classify(1)
-}
-
-// isCertificateRefused reports whether err says that all addresses of a call have refused the client's certificate.
-func isCertificateRefused(err error) bool {
-	return errors.Is(err, ErrDenied) && silence.CertRejected(err)
-}
 
 // isTransient reports whether a renewal, a watch or the wait for a lock goes on after err. They outlast a refused
 // certificate, because its files may be renewed at any moment, unless the Client has never been accepted.
 func (c *Client) isTransient(err error) bool {
-	return (errors.Is(err, ErrUnavailable) || isCertificateRefused(err)) && !c.tlsMismatch(err)
+	return (errors.Is(err, ErrUnavailable) || httpcall.IsCertificateRefused(err)) && !c.tlsMismatch(err)
 }
 
 // noAnswerErrors is the error of a call that some addresses did not answer.
@@ -32,9 +22,9 @@ type noAnswerErrors []*Silence
 // refused the client's certificate.
 func (s noAnswerErrors) classify(addresses int) error {
 	if len(s) < addresses || slices.ContainsFunc(s, func(one *Silence) bool { return !silence.CertRejected(one) }) {
-		return &callError{ErrUnavailable, s}
+		return httpcall.NewError(ErrUnavailable, s)
 	}
-	return &callError{ErrDenied, s}
+	return httpcall.NewError(ErrDenied, s)
 }
 
 // silencesIn returns the addresses that err names as not answering.

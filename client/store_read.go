@@ -8,6 +8,8 @@ import (
 	"net/url"
 	"slices"
 	"strings"
+
+	"paxos/internal/wire/httpcall"
 )
 
 // Prefix returns the span of the keys that begin with prefix. An empty prefix matches all keys.
@@ -122,7 +124,7 @@ func (c *Client) spanRequest(span KeySpan, opts []ReadOption) (request, error) {
 func pathAndQuery(s KeySpan) (string, url.Values, error) {
 	query := url.Values{}
 	if s.Prefix && s.End != "" {
-		return "", nil, &callError{ErrBadRequest, errors.New("a span has a prefix or an end, not both")}
+		return "", nil, httpcall.NewError(ErrBadRequest, errors.New("a span has a prefix or an end, not both"))
 	}
 	if s.Prefix {
 		query.Set("prefix", "")
@@ -146,7 +148,7 @@ func keyPath(key string) (string, error) {
 
 func checkKey(key string) error {
 	if key == "" {
-		return &callError{ErrBadRequest, ErrNoKey}
+		return httpcall.NewError(ErrBadRequest, ErrNoKey)
 	}
 	return nil
 }

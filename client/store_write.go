@@ -13,6 +13,7 @@ import (
 
 	"paxos/internal/kv"
 	"paxos/internal/kvjson"
+	"paxos/internal/wire/httpcall"
 	"paxos/paxos"
 )
 
@@ -189,7 +190,7 @@ func (c *Client) write(ctx context.Context, req request, answer any) error {
 
 func (c *Client) writeWithKey(ctx context.Context, key string, req *request, answer any) error {
 	if !utf8.ValidString(key) {
-		return &callError{ErrBadRequest, errors.New("idempotency keys must be UTF-8 text")}
+		return httpcall.NewError(ErrBadRequest, errors.New("idempotency keys must be UTF-8 text"))
 	}
 	err := c.retryLoop(ctx, req, answer)
 	if err != nil && key != "" {
@@ -280,7 +281,7 @@ func (c *Client) postJSON(ctx context.Context, path string, in any, opts []Write
 func (c *Client) sendJSON(ctx context.Context, method, path string, in any, opts []WriteOption, answer any) error {
 	body, err := marshal(in)
 	if err != nil {
-		return &callError{ErrBadRequest, err}
+		return httpcall.NewError(ErrBadRequest, err)
 	}
 	return c.write(ctx, writeRequest(method, path, body, opts), answer)
 }
@@ -299,7 +300,7 @@ func (c *Client) TxnJSON(ctx context.Context, txn json.RawMessage, opts ...Write
 	var decoded Txn
 	_ = json.Unmarshal(txn, &decoded) // the service explains what is malformed
 	if err := kvjson.CheckDeletes(&decoded); err != nil {
-		return w, &callError{ErrBadRequest, err}
+		return w, httpcall.NewError(ErrBadRequest, err)
 	}
 	err = c.write(ctx, writeRequest(http.MethodPost, "/txn", txn, opts), &w)
 	return w, err

@@ -10,6 +10,7 @@ import (
 	"paxos/internal/base/silence"
 	"paxos/internal/wire"
 	"paxos/internal/wire/calls"
+	"paxos/internal/wire/httpcall"
 )
 
 // A stream is a long-lived connection to a client service. It carries many commands at once, as binary frames (package
@@ -127,9 +128,9 @@ func tryStream(b timeBudget, s *calls.Stream, req *request) (next bool, err erro
 	case errors.Is(err, calls.ErrNotAccepting):
 		return false, nil, false
 	case err != nil && cmd.MaybeSent: // the command may have been sent
-		return req.idempotent, &callError{ErrUnknown, silence.Describe(base, time.Since(b.now), err)}, true
+		return req.idempotent, httpcall.NewError(ErrUnknown, silence.Describe(base, time.Since(b.now), err)), true
 	case err != nil: // the command was never sent
-		return true, &callError{ErrUnavailable, silence.Describe(base, time.Since(b.now), err)}, true
+		return true, httpcall.NewError(ErrUnavailable, silence.Describe(base, time.Since(b.now), err)), true
 	}
 	problem, err := req.readAnswer(cmd, s)
 	if problem != nil {

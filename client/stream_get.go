@@ -13,6 +13,7 @@ import (
 	"paxos/internal/kvjson"
 	"paxos/internal/wire"
 	"paxos/internal/wire/calls"
+	"paxos/internal/wire/httpcall"
 	"paxos/paxos"
 )
 
@@ -73,7 +74,7 @@ func tryGet(b timeBudget, s *calls.Stream, req *request, got *Got) (next bool, e
 	if err = s.Do(b.ctx, &x.Call, x); errors.Is(err, calls.ErrNotAccepting) {
 		return false, nil, false
 	} else if err != nil {
-		return true, &callError{ErrUnavailable, silence.Describe(base, time.Since(b.now), err)}, true
+		return true, httpcall.NewError(ErrUnavailable, silence.Describe(base, time.Since(b.now), err)), true
 	}
 	switch x.Kind {
 	case wire.KindFound:

@@ -10,9 +10,7 @@ import (
 	"io"
 	"io/fs"
 	"net"
-	"net/http"
 	"slices"
-	"strings"
 	"sync"
 	"syscall"
 
@@ -181,14 +179,6 @@ func verify(peerCerts []*x509.Certificate, config *tls.Config, host string) ([][
 		return chains, nil
 	}
 	return nil, err
-}
-
-// isTLSRequired reports whether a response says that a plain request reached a TLS port. Go's
-// servers and proxies say so only in the body.
-func isTLSRequired(status int, text []byte) bool {
-	lower := strings.ToLower(string(text[:min(len(text), 1000)]))
-	return status == http.StatusBadRequest && strings.Contains(lower, "http request") &&
-		strings.Contains(lower, "https")
 }
 
 // tlsMismatch reports whether TLS failed with every address, so that retrying cannot help. It is

@@ -11,6 +11,7 @@ import (
 	"testing"
 
 	"paxos/client"
+	"paxos/internal/wire/nodeclient"
 	"paxos/test/support/testutil"
 )
 
@@ -44,7 +45,7 @@ func TestRefusedCertificateIsDeniedOnlyIfAllAddressesRefuse(t *testing.T) {
 		testutil.Must(t, err)
 		_, putErr := c.Put(t.Context(), "k", "v")
 		_, membersErr := c.Members(t.Context())
-		_, leaderErr := c.LeaderAmong(t.Context(), x.addresses)
+		_, leaderErr := client.NodeClientOf(c).LeaderAmong(t.Context(), x.addresses)
 		errs := []error{putErr, membersErr}
 		if x.want != nil { // no fake leads
 			errs = append(errs, leaderErr, firstError(c.Watch(t.Context(), client.Prefix(""))))
@@ -64,9 +65,10 @@ func TestRefusedCertificateIsDeniedOnlyIfAllAddressesRefuse(t *testing.T) {
 		t.Errorf("one is busy and one refuses: %v", err)
 	}
 	ctx := t.Context()
-	_, logErr := c.ReadLog(ctx, refusing, 1)
-	_, installErr := c.Install(ctx, refusing, func(io.Writer) error { return nil })
-	for i, err := range []error{logErr, installErr, firstError(c.Follow(ctx, refusing, client.Events{}))} {
+	_, logErr := client.NodeClientOf(c).ReadLog(ctx, refusing, 1)
+	installErr := client.NodeClientOf(c).Install(ctx, refusing, func(io.Writer) error { return nil })
+	for i, err := range []error{logErr, installErr,
+		firstError(client.NodeClientOf(c).Follow(ctx, refusing, nodeclient.Events{}))} {
 		if !errors.Is(err, client.ErrDenied) {
 			t.Errorf("call %d of one node: %v", i, err)
 		}

@@ -99,7 +99,7 @@ func callHealth(t *testing.T, address string, opts ...client.Option) error {
 	c, err := client.New([]string{address}, opts...)
 	testutil.Must(t, err)
 	defer c.Close()
-	_, err = c.Health(t.Context(), address)
+	_, err = client.NodeClientOf(c).Health(t.Context(), address)
 	return err
 }
 
@@ -263,7 +263,7 @@ func TestRenewedFilesAreReadAgain(t *testing.T) {
 	call := func(when string) {
 		t.Helper()
 		c.Close() // force a new connection
-		if _, err := c.Health(t.Context(), address); err != nil {
+		if _, err := client.NodeClientOf(c).Health(t.Context(), address); err != nil {
 			t.Errorf("%s: %v", when, err)
 		}
 	}

@@ -7,6 +7,7 @@ import (
 	"strconv"
 	"time"
 
+	"paxos/internal/wire/httpcall"
 	"paxos/paxos"
 )
 
@@ -49,7 +50,8 @@ func (c *Client) PutBack(ctx context.Context, commands []RestoreCommand) ([]Rest
 		return nil, err
 	}
 	if len(list.Answers) != len(commands) {
-		return nil, &callError{ErrUnknown, fmt.Errorf("%d commands got %d answers", len(commands), len(list.Answers))}
+		return nil, httpcall.NewError(ErrUnknown,
+			fmt.Errorf("%d commands got %d answers", len(commands), len(list.Answers)))
 	}
 	results := make([]RestoreResult, len(commands))
 	for i, a := range list.Answers {

@@ -17,6 +17,7 @@ import (
 
 	"paxos/client/api"
 	"paxos/internal/base/silence"
+	"paxos/internal/wire/httpcall"
 )
 
 // WatchOption configures [Client.Watch].
@@ -88,12 +89,12 @@ func (c *Client) Watch(ctx context.Context, span KeySpan, opts ...WatchOption) i
 			if !more {
 				return
 			}
-			transient := errors.Is(err, ErrUnavailable) || isCertificateRefused(err)
+			transient := errors.Is(err, ErrUnavailable) || httpcall.IsCertificateRefused(err)
 			if transient && w.onTrouble != nil {
 				w.onTrouble(err)
 			}
 			if ended := ctx.Err(); ended != nil {
-				yield(Changes{}, &callError{ErrUnavailable, ended})
+				yield(Changes{}, httpcall.NewError(ErrUnavailable, ended))
 				return
 			}
 			// If TLS has failed at every address, and none has ever answered, a retry cannot help.
@@ -115,7 +116,7 @@ func (c *Client) Watch(ctx context.Context, span KeySpan, opts ...WatchOption) i
 				delay = max(2*w.retryAfter, pause) // sleepJitter may halve it
 			}
 			if !sleepJitter(ctx, delay) {
-				yield(Changes{}, &callError{ErrUnavailable, ctx.Err()})
+				yield(Changes{}, httpcall.NewError(ErrUnavailable, ctx.Err()))
 				return
 			}
 		}
@@ -135,12 +136,13 @@ func (w *watchState) recordTLSFailures(err error, addresses int) {
 func (w *watchState) buildQuery() error {
 	switch {
 	case w.initial != nil && w.next != 0:
-		return &callError{ErrBadRequest,
-			errors.New("a watch begins with the present keys or from a revision, not both")}
+		return httpcall.NewError(ErrBadRequest,
+			errors.New("a watch begins with the present keys or from a revision, not both"))
 	case w.initial != nil && w.query.Get("filter") == "delete":
-		return &callError{ErrBadRequest, errors.New("a watch of only deletes cannot begin with the present keys")}
+		return httpcall.NewError(ErrBadRequest,
+			errors.New("a watch of only deletes cannot begin with the present keys"))
 	case w.span.Prefix && w.span.End != "":
-		return &callError{ErrBadRequest, errors.New("a span has a prefix or an end, not both")}
+		return httpcall.NewError(ErrBadRequest, errors.New("a span has a prefix or an end, not both"))
 	case w.span.Prefix:
 		w.query.Set("prefix", w.span.Key)
 	case w.span.End != "":
@@ -203,20 +205,20 @@ func (c *Client) watchOnce(ctx context.Context, w *watchState, yield func(Change
 	if w.next != 0 {
 		req.query.Set("from", number(w.next))
 	}
-	response, err := c.send(ctx, base, &req, 0)
+	response, err := req.httpRequest().Send(ctx, c.http, base)
 	if err != nil {
-		return true, &callError{ErrUnavailable, silence.Describe(base, time.Since(start), err)}
+		return true, httpcall.NewError(ErrUnavailable, silence.Describe(base, time.Since(start), err))
 	}
 	defer func() { _ = response.Body.Close() }()
 	if response.StatusCode != http.StatusOK {
 		text, err := io.ReadAll(io.LimitReader(response.Body, 1<<20))
 		if err != nil {
-			return true, &callError{ErrUnavailable, err}
+			return true, httpcall.NewError(ErrUnavailable, err)
 		}
-		p := problemOf(response, text)
+		p := httpcall.ProblemOf(response, text)
 		w.refusals++
 		w.retryAfter = retryAfter(response)
-		return true, &callError{req.classify(p), p}
+		return true, req.httpRequest().Refusal(p)
 	}
 	w.refusals = 0
 	c.hasAnswered.Store(true)
@@ -227,7 +229,7 @@ func (c *Client) watchOnce(ctx context.Context, w *watchState, yield func(Change
 	for {
 		event, err := readEvent(lines)
 		if err != nil {
-			return true, &callError{ErrUnavailable, fmt.Errorf("%s ended the stream: %w", base, err)}
+			return true, httpcall.NewError(ErrUnavailable, fmt.Errorf("%s ended the stream: %w", base, err))
 		}
 		if more, err := w.handle(event, yield); !more || err != nil {
 			return more, err
@@ -252,7 +254,7 @@ func (w *watchState) handle(e event, yield func(Changes, error) bool) (more bool
 	case "change":
 		var changes Changes
 		if err := json.Unmarshal(e.data, &changes); err != nil {
-			return true, &callError{ErrUnavailable, fmt.Errorf("decode a change event: %w", err)}
+			return true, httpcall.NewError(ErrUnavailable, fmt.Errorf("decode a change event: %w", err))
 		}
 		api.RestoreKeys(&changes)
 		if uint64(changes.Revision) < w.next {
@@ -263,7 +265,7 @@ func (w *watchState) handle(e event, yield func(Changes, error) bool) (more bool
 	case "progress":
 		var p Progress
 		if err := json.Unmarshal(e.data, &p); err != nil {
-			return true, &callError{ErrUnavailable, fmt.Errorf("decode a progress event: %w", err)}
+			return true, httpcall.NewError(ErrUnavailable, fmt.Errorf("decode a progress event: %w", err))
 		}
 		if id, err := strconv.ParseUint(e.id, 10, 64); err == nil {
 			w.next = max(w.next, id+1)
@@ -274,15 +276,15 @@ func (w *watchState) handle(e event, yield func(Changes, error) bool) (more bool
 	case "unavailable":
 		p := new(Problem)
 		if err := json.Unmarshal(e.data, p); err != nil {
-			return true, &callError{ErrUnavailable, fmt.Errorf("decode an unavailable event: %w", err)}
+			return true, httpcall.NewError(ErrUnavailable, fmt.Errorf("decode an unavailable event: %w", err))
 		}
-		return true, &callError{ErrUnavailable, p}
+		return true, httpcall.NewError(ErrUnavailable, p)
 	case "resync":
 		var b Behind
 		if err := json.Unmarshal(e.data, &b.Resync); err != nil {
-			return true, &callError{ErrUnavailable, fmt.Errorf("decode a resync event: %w", err)}
+			return true, httpcall.NewError(ErrUnavailable, fmt.Errorf("decode a resync event: %w", err))
 		}
-		return true, &callError{ErrCompacted, &b}
+		return true, httpcall.NewError(ErrCompacted, &b)
 	}
 	return true, nil
 }
@@ -317,8 +319,8 @@ func readEvent(lines *bufio.Reader) (event, error) {
 				e.data = append(e.data, '\n')
 			}
 			e.data = append(e.data, value...)
-			if len(e.data) > maxAnswerBytes {
-				return e, fmt.Errorf("an event has more than %d bytes", maxAnswerBytes)
+			if len(e.data) > httpcall.MaxAnswerBytes {
+				return e, fmt.Errorf("an event has more than %d bytes", httpcall.MaxAnswerBytes)
 			}
 		}
 	}

@@ -15,6 +15,7 @@ import (
 	"paxos/client"
 	"paxos/internal/audit"
 	"paxos/internal/ctl/inspect"
+	"paxos/internal/wire/nodeclient"
 	"paxos/paxos"
 	"paxos/test/support/ports"
 )
@@ -24,7 +25,7 @@ import (
 // answers after each request for its events.
 type fakeLogCluster struct {
 	mu        sync.Mutex
-	events    map[paxos.NodeID]*client.Log
+	events    map[paxos.NodeID]*nodeclient.Log
 	entries   map[paxos.NodeID][]paxos.Entry // each learner's log, from its floor on
 	floor     map[paxos.NodeID]paxos.Slot
 	scans     map[paxos.NodeID]int
@@ -42,12 +43,12 @@ func newEvent(number int, kind, ballot string, slot paxos.Slot) client.Event {
 }
 
 func newFakeLogCluster() *fakeLogCluster {
-	lc := &fakeLogCluster{events: map[paxos.NodeID]*client.Log{}, entries: map[paxos.NodeID][]paxos.Entry{},
+	lc := &fakeLogCluster{events: map[paxos.NodeID]*nodeclient.Log{}, entries: map[paxos.NodeID][]paxos.Entry{},
 		floor: map[paxos.NodeID]paxos.Slot{}, scans: map[paxos.NodeID]int{}}
-	lc.events["acceptor1"] = &client.Log{State: acceptorState(3),
+	lc.events["acceptor1"] = &nodeclient.Log{State: acceptorState(3),
 		Events: []client.Event{newEvent(1, "promise", "3.proposer1", 1), newEvent(2, "accepted", "3.proposer1", 1)}}
 	for _, id := range []paxos.NodeID{"learner1", "learner2"} {
-		lc.events[id] = &client.Log{State: map[string]any{"applied_watermark": "3", "log_floor": "1"},
+		lc.events[id] = &nodeclient.Log{State: map[string]any{"applied_watermark": "3", "log_floor": "1"},
 			Events: []client.Event{newEvent(1, "applied", "3.proposer1", 1), newEvent(2, "applied", "3.proposer1", 2)}}
 		lc.entries[id] = []paxos.Entry{{Slot: 1, Value: paxos.Value{Time: 1}}, {Slot: 2, Value: paxos.Value{Time: 2}}}
 		lc.floor[id] = 1
@@ -127,7 +128,7 @@ func TestAuditReportsFindingsAndUnseenNodes(t *testing.T) {
 		"a slot applied twice": {func(lc *fakeLogCluster) { lc.events["learner1"].Events[1].Slot = 1 }, ExitError,
 			[]string{audit.AppliedChosen}, "after slot 1"},
 		"an acceptor is blank": {func(lc *fakeLogCluster) {
-			lc.events["acceptor1"] = &client.Log{State: map[string]any{"standing": "blank"}}
+			lc.events["acceptor1"] = &nodeclient.Log{State: map[string]any{"standing": "blank"}}
 		}, ExitOK, nil, "acceptor1  blank"},
 		"a learner is silent": {func(lc *fakeLogCluster) { lc.events["learner1"] = nil }, ExitUnavailable, nil,
 			"not seen:  learners were not compared: the logs of 1 of them were read"},

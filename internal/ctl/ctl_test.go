@@ -17,6 +17,7 @@ import (
 	"paxos/internal/cluster/diagnose"
 	"paxos/internal/ctl/guard"
 	"paxos/internal/ctl/inspect"
+	"paxos/internal/wire/nodeclient"
 	"paxos/paxos"
 	"paxos/test/support/ports"
 	"paxos/test/support/testutil"
@@ -238,7 +239,7 @@ func serveEvents(w http.ResponseWriter, r *http.Request, id paxos.NodeID) {
 	since, _ := paxos.ParseUint(r.URL.Query().Get("since"))
 	list = list[min(int(since), len(list)):]
 	if r.URL.Query().Get("follow") != "1" {
-		_ = json.NewEncoder(w).Encode(client.Log{Node: id, Events: list})
+		_ = json.NewEncoder(w).Encode(nodeclient.Log{Node: id, Events: list})
 		return
 	}
 	for _, e := range list {

@@ -42,7 +42,7 @@ func mutatingCommands(t *testing.T) map[string][2]string {
 }
 
 func serveInitialised(t *testing.T) string {
-	return serveJSON(t, 200, client.Initialised{Cluster: paxos.ClusterID{1}, Progress: "done"})
+	return serveJSON(t, 200, paxos.Initialised{Cluster: paxos.ClusterID{1}, Progress: paxos.InitDone})
 }
 
 // Without the report, a caller that sees exit code 1 would repeat the change.

@@ -127,9 +127,9 @@ func TestChooseSceneSkipsProposersThatTheUserHolds(t *testing.T) {
 	c := sb.connect()
 	holdFollowers := func(count int) { // holding the leader would start an election beside the scene
 		for _, n := range cluster.NodesWithRole(paxos.ProposerRole) {
-			health, err := c.Health(t.Context(), n.Address)
+			health, err := client.NodeClientOf(c).Health(t.Context(), n.Address)
 			if testutil.Must(t, err); count > 0 && health.Leader != n.ID {
-				testutil.Must(t, c.Hold(t.Context(), n.Address, time.Minute))
+				testutil.Must(t, client.NodeClientOf(c).Hold(t.Context(), n.Address, time.Minute))
 				count--
 			}
 		}

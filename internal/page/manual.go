@@ -16,6 +16,7 @@ import (
 	"paxos/internal/node/httpio"
 	"paxos/internal/node/serve"
 	"paxos/internal/store/storeio"
+	"paxos/internal/wire/httpcall"
 )
 
 // manualRequest is a request that the page sends to a node while its viewer acts as a proposer (the demonstration
@@ -91,7 +92,7 @@ type manualSender struct {
 // an operator's certificate only in a local cluster.
 func (s *Server) senderFor(c *gin.Context, t diagnose.Target) (manualSender, error) {
 	if !s.Settings.TLS.On() {
-		return manualSender{s.source.HTTP, "http://" + t.Address, "curl -s"}, nil
+		return manualSender{s.source.Nodes.HTTP, "http://" + t.Address, "curl -s"}, nil
 	}
 	faults, err := s.faultsFor(c)
 	if err != nil {
@@ -102,9 +103,12 @@ func (s *Server) senderFor(c *gin.Context, t diagnose.Target) (manualSender, err
 		return manualSender{}, err
 	}
 	files, _ := cluster.TLS()
-	operator, err := cluster.NewHTTPClient()
-	return manualSender{operator, "https://" + t.Address, fmt.Sprintf("curl -s --cacert %s --cert %s --key %s",
-		human.Quote(files.Authorities), human.Quote(files.Certificate), human.Quote(files.Key))}, err
+	operator, err := cluster.NodeClient()
+	if err != nil {
+		return manualSender{}, err
+	}
+	return manualSender{operator.HTTP, "https://" + t.Address, fmt.Sprintf("curl -s --cacert %s --cert %s --key %s",
+		human.Quote(files.Authorities), human.Quote(files.Certificate), human.Quote(files.Key))}, nil
 }
 
 func (h manualSender) send(ctx context.Context, manual manualRequest, body []byte) (a manualAnswer, err error) {
@@ -115,11 +119,8 @@ func (h manualSender) send(ctx context.Context, manual manualRequest, body []byt
 	if len(body) > 0 {
 		a.Command += " -d " + human.Quote(string(body))
 	}
-	request, err := http.NewRequestWithContext(ctx, manual.method, h.base+manual.path, bytes.NewReader(body))
-	if err != nil {
-		return a, err
-	}
-	response, err := h.http.Do(request) // #nosec G704 -- the address is that of a node of this cluster
+	req := httpcall.Request{Method: manual.method, Path: manual.path, Body: bytes.NewReader(body)}
+	response, err := req.Send(ctx, h.http, h.base)
 	if err != nil {
 		return a, err
 	}

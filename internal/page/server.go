@@ -23,6 +23,7 @@ import (
 	"paxos/internal/page/observe"
 	"paxos/internal/security/certs"
 	"paxos/internal/store/storeio"
+	"paxos/internal/wire/nodeclient"
 	"paxos/paxos"
 )
 
@@ -44,20 +45,24 @@ type Server struct {
 	next    chan struct{}            // continues that demonstration
 }
 
+// maxAnswerBytes limits the size of a node's answer.
+const maxAnswerBytes = 4 << 20
+
 // New returns a server. It does nothing until it gets a request.
 func New(e *storeio.Endpoint, c Cluster) *Server {
 	s := &Server{Endpoint: e, Cluster: c, next: make(chan struct{}, 1)}
 	nodes := &http.Transport{DialContext: s.dial, DisableCompression: true, MaxIdleConnsPerHost: 4,
 		IdleConnTimeout: 10 * time.Second}
 	s.source = &observe.Source{Targets: s.targets, Platform: s.platform(), Deployment: s.describeDeployment,
-		HTTP:   &http.Client{Transport: c.Hub.Dialer.Bind(nodes), Timeout: time.Minute},
+		Nodes: &nodeclient.Client{MaxBytes: maxAnswerBytes,
+			HTTP: &http.Client{Transport: c.Hub.Dialer.Bind(nodes), Timeout: time.Minute}},
 		Timing: observe.Timing{Tick: e.Settings.Tick, Heartbeat: e.Settings.Heartbeat, Election: e.Settings.Election}}
 	s.feed = observe.NewFeed(s.source)
 	return s
 }
 
 func (s *Server) clientFor(address, authorization string) (*client.Client, error) {
-	options := []client.Option{client.WithHTTPClient(s.source.HTTP)}
+	options := []client.Option{client.WithHTTPClient(s.source.Nodes.HTTP)}
 	if authorization != "" {
 		options = append(options, client.WithAuthorization(authorization))
 	}

@@ -2,17 +2,14 @@ package service
 
 import (
 	"context"
-	"encoding/json"
 	"errors"
 	"fmt"
-	"io"
-	"net"
 	"net/http"
 
-	"paxos/client/api"
 	"paxos/internal/base/sleep"
-	"paxos/internal/node/httpio"
+	"paxos/internal/node/routes"
 	"paxos/internal/security/certs"
+	"paxos/internal/wire/httpcall"
 	"paxos/paxos"
 )
 
@@ -59,24 +56,10 @@ func (p proposers) request(ctx context.Context, id paxos.NodeID, method, path st
 	if len(addresses) == 0 {
 		return fmt.Errorf("the address of %s is unknown", id)
 	}
-	request, err := http.NewRequestWithContext(ctx, method, "http://"+addresses[0]+path, nil)
-	if err != nil {
-		return err
+	c := routes.NodeClient(hub, certs.Node{Role: paxos.ProposerRole, ID: id})
+	defer c.Close()
+	if err := c.Call(ctx, addresses[0], httpcall.Request{Method: method, Path: path}, nil, nil); err != nil {
+		return fmt.Errorf("%s: %w", id, httpcall.Cause(err))
 	}
-	hub.Dialer.SetCluster(request.Header)
-	dial := func(_ context.Context, _, address string) (net.Conn, error) { // with TLS, if the nodes use it
-		return hub.Dialer.Dial(ctx, address, certs.Node{Role: paxos.ProposerRole, ID: id})
-	}
-	response, err := (&http.Transport{DialContext: dial, DisableKeepAlives: true}).RoundTrip(request)
-	if err != nil {
-		return err
-	}
-	defer func() { _ = response.Body.Close() }()
-	if response.StatusCode == http.StatusOK {
-		return nil
-	}
-	var problem api.Problem
-	// The detail is optional.
-	_ = json.NewDecoder(io.LimitReader(response.Body, httpio.SmallRequestBytes)).Decode(&problem)
-	return fmt.Errorf("%s answers %s: %s", id, response.Status, problem.Detail)
+	return nil
 }

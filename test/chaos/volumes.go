@@ -141,7 +141,7 @@ func (c *cluster) awaitVoters(ctx context.Context) error {
 	for _, learner := range learners {
 		var m client.Membership
 		if waitErr := harness.Until(ctx, stepLimit, string(learner.ID)+" to hear all disks", func() bool {
-			m, err = cl.Membership(ctx, learner.url(""))
+			m, err = client.NodeClientOf(cl).Membership(ctx, learner.url(""))
 			return err == nil && m.Configuration.Complete() && currentDisks(&m) == len(m.Configuration.Disks)
 		}); waitErr != nil {
 			return fmt.Errorf("%w; last seen: %+v, disks %+v", errors.Join(waitErr, err), m.Configuration, m.Disks)

@@ -18,6 +18,7 @@ import (
 	"paxos/internal/base/exit"
 	"paxos/internal/disk/snapshot"
 	"paxos/internal/kv"
+	"paxos/internal/wire/nodeclient"
 	"paxos/paxos"
 	"paxos/test/support/harness"
 	"paxos/test/support/testcluster"
@@ -153,7 +154,8 @@ func TestStalledBackupEndsWithinAMinute(t *testing.T) {
 		for key := range 8 {
 			testutil.Must(t, h.Put(fmt.Sprint(key), strings.Repeat("v", 1<<20)).Err())
 		}
-		state, err := c.Client().Snapshot(t.Context(), h.Address(testcluster.Port(paxos.LearnerRole)))
+		state, err := client.NodeClientOf(c.Client()).Snapshot(t.Context(),
+			h.Address(testcluster.Port(paxos.LearnerRole)), nodeclient.SnapshotOptions{})
 		testutil.Must(t, err)
 		defer state.Close()
 		c.Sleep(time.Minute)

@@ -87,7 +87,7 @@ func (w *testEnv) currentLeader() (client.Leader, bool) {
 	}
 	ctx, cancel := context.WithTimeout(context.Background(), 3*time.Second)
 	defer cancel()
-	l, err := w.client.LeaderAmong(ctx, addresses)
+	l, err := client.NodeClientOf(w.client).LeaderAmong(ctx, addresses)
 	return l, err == nil
 }
 

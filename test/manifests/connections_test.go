@@ -57,7 +57,8 @@ var nodeConnections = []allowedConnection{
 // backupConnections lists the connections of the backup's pod. That pod is not a node, and accepts no connections.
 var backupConnections = []allowedConnection{
 	{"backup", "client", true, "internal/ctl/cli.Env.GossipMembers"},
-	{"backup", "learner", true, "client.Client.Snapshot client.Client.ReadLog client.Client.ReportArchive"},
+	{"backup", "learner", true, "internal/wire/nodeclient.Client.Snapshot " +
+		"internal/wire/nodeclient.Client.ReadLog internal/wire/nodeclient.Client.ReportArchive"},
 }
 
 func mayOpen(from, to string) bool {

@@ -33,6 +33,12 @@ var publicPackages = []string{"client", "replica", "replica/replicatest"}
 // methods of such a type belong to the protocol, and may change.
 var valueMethod = regexp.MustCompile(`^(String|Error|IsZero|(Unm|M)arshal(Text|JSON))$`)
 
+// withdrawnNames matches the lines of apiFile that the changelog lists as removed. Empty it at each release.
+var withdrawnNames = regexp.MustCompile(`^client (method \(\*Client\) (Begin|BindNodes|ChangeMembers|Chosen|` +
+	`ClusterVersion|Events|Follow|ForceInitialise|Health|Hold|Initialise|Install|InstallRecovered|LeaderAmong|` +
+	`LeaderOf|LeftState|Losses|LowerTLS|Membership|PatientSnapshot|RaiseVersion|ReadLog|Recover|ReportArchive|Retire|` +
+	`SlowRequests|Snapshot|SupplyValue|Voted)|type (Events|Initialised|Log|Snapshot)|method \(\*Snapshot\) \w+)\b`)
+
 // TestGoClientKeepsTheLastReleasesAPI checks that each name in the public packages has kept its type, and each field
 // its tag. It also checks the fields and the valueMethods of exposed types: types of non-public packages that appear in
 // the public API.
@@ -44,7 +50,7 @@ func TestGoClientKeepsTheLastReleasesAPI(t *testing.T) {
 	testutil.Must(t, err)
 	released, current := strings.Split(strings.TrimSpace(string(text)), "\n"), listAPI(t, "../..")
 	for _, line := range released {
-		if _, found := slices.BinarySearch(current, line); !found {
+		if _, found := slices.BinarySearch(current, line); !found && !withdrawnNames.MatchString(line) {
 			t.Errorf("removed or changed: %s", line)
 		}
 	}

@@ -17,6 +17,7 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
+	"paxos/client"
 	"paxos/internal/cluster/local"
 	"paxos/internal/disk/archive"
 	"paxos/internal/disk/backups"
@@ -57,7 +58,8 @@ func TestArchiveFollowsAnUpgrade(t *testing.T) {
 		}
 	}
 	m.Await(stepTimeout, "the version is raised", func() bool {
-		v, err := m.Store().RaiseVersion(t.Context(), m.NodesWithRole(paxos.LearnerRole)[0].Address)
+		v, err := client.NodeClientOf(m.Store()).RaiseVersion(t.Context(),
+			m.NodesWithRole(paxos.LearnerRole)[0].Address)
 		return err == nil && v.Version == paxos.Reads // the newest version
 	})
 	load.End()

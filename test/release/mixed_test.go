@@ -15,6 +15,7 @@ import (
 
 	"paxos/client"
 	"paxos/internal/cluster/local"
+	"paxos/internal/wire/nodeclient"
 	"paxos/paxos"
 	"paxos/test/support/harness"
 	"paxos/test/support/ports"
@@ -166,7 +167,8 @@ func (m *mixedCluster) awaitEqualSnapshots() {
 	m.Await(testutil.Patience, "the learners' states are equal", func() bool {
 		sums := map[string]bool{}
 		for _, n := range m.NodesWithRole(paxos.LearnerRole) {
-			s, err := store.Snapshot(m.t.Context(), n.Address)
+			s, err := client.NodeClientOf(store).Snapshot(m.t.Context(), n.Address,
+				nodeclient.SnapshotOptions{})
 			testutil.Must(m.t, err)
 			sum := sha256.New()
 			_, err = s.WriteTo(sum)

@@ -117,7 +117,8 @@ func TestUpgradeToPacksLosesNothing(t *testing.T) {
 		restart("the upgrade of "+string(id), id)
 	}
 	m.Await(stepTimeout, "the version is raised", func() bool {
-		v, err := store.RaiseVersion(t.Context(), m.NodesWithRole(paxos.LearnerRole)[0].Address)
+		v, err := client.NodeClientOf(store).RaiseVersion(t.Context(),
+			m.NodesWithRole(paxos.LearnerRole)[0].Address)
 		return err == nil && v.Version == paxos.Reads // the newest version
 	})
 	restart("the raise", processes...)

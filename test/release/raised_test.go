@@ -75,14 +75,15 @@ func TestTheLastReleaseLeavesARaisedClusterAlone(t *testing.T) {
 	m.await("learner1", "learner2 blocks the raise", func(paxos.NodeID) string {
 		return jsonMismatch(m.query("learner1 /health"), `{"cluster_version":{"missing":["learner2"]}}`)
 	})
-	if _, err := store.RaiseVersion(t.Context(), learner); !errors.Is(err, client.ErrConflict) ||
+	if _, err := client.NodeClientOf(store).RaiseVersion(t.Context(), learner); !errors.Is(err, client.ErrConflict) ||
 		!strings.Contains(err.Error(), "[learner2]") ||
 		!strings.Contains(err.Error(), "upgrade them first") {
 		t.Fatalf("RaiseVersion = %v, want a conflict that names learner2", err)
 	}
 	m.restartWith("learner2", next)
 	m.await("learner1", "the version is raised", func(paxos.NodeID) string {
-		if v, err := store.RaiseVersion(t.Context(), learner); err != nil || v.Version != nextVersion {
+		if v, err := client.NodeClientOf(store).RaiseVersion(t.Context(), learner); err != nil ||
+			v.Version != nextVersion {
 			return fmt.Sprint(v, err)
 		}
 		return ""

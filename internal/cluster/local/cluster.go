@@ -5,15 +5,14 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
-	"net/http"
 	"os"
 	"path/filepath"
 	"slices"
 	"strings"
-	"time"
 
 	"paxos/internal/disk/wal"
 	"paxos/internal/security/tlsnet"
+	"paxos/internal/wire/nodeclient"
 	"paxos/paxos"
 )
 
@@ -22,9 +21,8 @@ import (
 type Cluster struct {
 	opts  Options
 	nodes []Node
-	http  *http.Client
 
-	keepAlive *http.Client // keeps its connections open; nil before connect
+	keepAlive *nodeclient.Client // keeps its connections open; nil before connect
 }
 
 // NotFoundError says that the cluster has no such node.
@@ -48,10 +46,7 @@ func New(o Options) (*Cluster, error) {
 	if err != nil {
 		return nil, err
 	}
-	c := &Cluster{opts: o, nodes: o.nodes()}
-	c.http = &http.Client{Timeout: 3 * time.Second,
-		Transport: &http.Transport{DisableKeepAlives: true, DialContext: c.Dial}}
-	return c, nil
+	return &Cluster{opts: o, nodes: o.nodes()}, nil
 }
 
 // ErrNoDirectory means that a path is not a directory.

@@ -158,7 +158,7 @@ func (f *Faults) Inject(ctx context.Context, fault Fault) (Fault, error) {
 		if err := c.connect(ctx); err != nil {
 			return Fault{}, err
 		}
-		defer c.keepAlive.CloseIdleConnections()
+		defer c.keepAlive.Close()
 	}
 	if err := f.editFile(func(list []Fault) []Fault { return append(list, fault) }); err != nil {
 		return fault, err
@@ -222,13 +222,12 @@ func (c *Cluster) runningNodes() []Node {
 
 // connect opens a connection to each running node, for later requests. No other goroutine may be using c.
 func (c *Cluster) connect(ctx context.Context) error {
-	base, err := c.NewHTTPClient()
+	operator, err := c.NodeClient()
 	if err != nil {
 		return err
 	}
-	transport := base.Transport.(*http.Transport).Clone()
-	transport.DisableKeepAlives = false
-	c.keepAlive = &http.Client{Timeout: base.Timeout, Transport: transport}
+	operator.HTTP.Transport.(*http.Transport).DisableKeepAlives = false
+	c.keepAlive = operator
 	c.probeNodes(ctx, c.runningNodes(), func(ctx context.Context, n Node) string {
 		_, _ = c.Health(ctx, n.ID) // after an error, a later request connects again
 		return ""

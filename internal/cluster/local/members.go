@@ -1,9 +1,7 @@
 package local
 
 import (
-	"bytes"
 	"context"
-	"encoding/json"
 	"errors"
 	"fmt"
 	"net/http"
@@ -13,6 +11,7 @@ import (
 	"paxos/client"
 	"paxos/internal/cluster/diagnose"
 	"paxos/internal/cluster/membership"
+	"paxos/internal/wire/httpcall"
 	"paxos/paxos"
 )
 
@@ -26,21 +25,11 @@ func (f *Faults) Post(ctx context.Context, id paxos.NodeID, path string, body, t
 	if err != nil {
 		return err
 	}
-	text, err := json.Marshal(body)
-	if err != nil {
-		return err
-	}
-	request, err := http.NewRequestWithContext(ctx, http.MethodPost, c.baseURL(nodes[0])+path, bytes.NewReader(text))
-	if err != nil {
-		return err
-	}
+	req := httpcall.Request{Method: http.MethodPost, Path: path, IsWrite: true}
 	if f.Authorization != "" {
-		request.Header.Set("Authorization", f.Authorization)
+		req.Header = http.Header{"Authorization": {f.Authorization}}
 	}
-	if status, err := c.do(request, to); status != http.StatusNoContent {
-		return err
-	}
-	return nil
+	return c.call(ctx, nodes[0], req, body, to)
 }
 
 // loseDisk kills an acceptor, deletes its directory and starts it again. It refuses unless all acceptors vote and the

@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"paxos/client"
+	"paxos/internal/wire/httpcall"
 	"paxos/paxos"
 )
 
@@ -70,12 +71,7 @@ func (c *Cluster) WaitServing(ctx context.Context, progress ProgressFunc) error 
 
 // probeKeyRequest deletes or reads a key that does not exist, and returns nil if the store answered.
 func (c *Cluster) probeKeyRequest(ctx context.Context, n Node, method, path string) error {
-	request, err := http.NewRequestWithContext(ctx, method, c.baseURL(n)+path, nil)
-	if err != nil {
-		return err
-	}
-	var answer any
-	_, err = c.do(request, &answer)
+	err := c.call(ctx, n, httpcall.Request{Method: method, Path: path}, nil, new(any))
 	// Without TLS this request has no credential. A refusal for that reason also comes from the store's state, so it
 	// counts as an answer.
 	if p := (*client.Problem)(nil); errors.As(err, &p) && (p.Kind() == "no-such-key" || p.Kind() == "unauthenticated") {

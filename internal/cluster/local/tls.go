@@ -13,6 +13,7 @@ import (
 	"paxos/gossip"
 	"paxos/internal/security/certs"
 	"paxos/internal/security/tlsnet"
+	"paxos/internal/wire/nodeclient"
 	"paxos/paxos"
 )
 
@@ -61,30 +62,20 @@ func (c *Cluster) TLS() (client.TLSFiles, bool) {
 	return c.Secrets().Operator(), true
 }
 
-// baseURL returns a node's URL, always with a scheme.
-func (c *Cluster) baseURL(n Node) string {
-	if c.opts.TLS {
-		return c.URL(n)
-	}
-	return "http://" + n.Address
-}
-
-// NewHTTPClient returns a client for one request. With TLS, it loads the operator's current certificate. After connect,
-// it returns the client that holds the open connections instead.
-func (c *Cluster) NewHTTPClient() (*http.Client, error) {
+// NodeClient returns a client that calls nodes as the operator, and keeps no connection open. With TLS, it loads the
+// operator's current certificate. After connect, it returns the client that holds the open connections instead.
+func (c *Cluster) NodeClient() (_ *nodeclient.Client, err error) {
 	if c.keepAlive != nil {
 		return c.keepAlive, nil
 	}
+	transport := &http.Transport{DisableKeepAlives: true, DialContext: c.Dial}
 	files, secure := c.TLS()
-	if !secure {
-		return c.http, nil
+	if secure {
+		if transport.TLSClientConfig, err = files.Config(); err != nil {
+			return nil, err
+		}
 	}
-	config, err := files.Config()
-	if err != nil {
-		return nil, err
-	}
-	return &http.Client{Timeout: c.http.Timeout,
-		Transport: &http.Transport{DisableKeepAlives: true, DialContext: c.Dial, TLSClientConfig: config}}, nil
+	return &nodeclient.Client{HTTP: &http.Client{Timeout: 3 * time.Second, Transport: transport}, IsSecure: secure}, nil
 }
 
 // URL returns a node's address: https://host:port with TLS, and otherwise host:port.

@@ -1,12 +1,9 @@
 package local
 
 import (
-	"bytes"
 	"context"
-	"encoding/json"
 	"errors"
 	"fmt"
-	"io"
 	"net/http"
 	"slices"
 	"strings"
@@ -15,7 +12,9 @@ import (
 
 	"paxos/client"
 	"paxos/client/api"
-	"paxos/internal/base/silence"
+	"paxos/internal/base/sleep"
+	"paxos/internal/wire/httpcall"
+	"paxos/internal/wire/nodeclient"
 	"paxos/paxos"
 )
 
@@ -114,10 +113,8 @@ func (c *Cluster) WaitAnswering(ctx context.Context, progress ProgressFunc, ids 
 	}
 	report := progress.onChange()
 	return poll(ctx, roundInterval, func() (bool, string, error) {
-		for _, n := range nodes {
-			if st := c.State(n.ID); st.Status == Stopped {
-				return false, "", c.endedError(n.ID, st)
-			}
+		if err := c.checkRunning(nodes); err != nil {
+			return false, "", err
 		}
 		silent := c.probeNodes(ctx, nodes, func(ctx context.Context, n Node) string {
 			if _, err := c.Health(ctx, n.ID); err != nil {
@@ -148,8 +145,14 @@ func (e *EndedError) Error() string {
 	return fmt.Sprintf("%s has ended: %s (its log is %s)", e.ID, e.Hint, e.Log)
 }
 
-func (c *Cluster) endedError(id paxos.NodeID, st State) error {
-	return &EndedError{id, st.Hint, c.LogFile(id)}
+// checkRunning returns an *EndedError if one of the nodes is stopped.
+func (c *Cluster) checkRunning(nodes []Node) error {
+	for _, n := range nodes {
+		if st := c.State(n.ID); st.Status == Stopped {
+			return &EndedError{n.ID, st.Hint, c.LogFile(n.ID)}
+		}
+	}
+	return nil
 }
 
 // Health asks a node for its health.
@@ -167,40 +170,17 @@ func (c *Cluster) Health(ctx context.Context, id paxos.NodeID) (h client.Health,
 	return h, nil
 }
 
-func (c *Cluster) get(ctx context.Context, n Node, path string, to any) error {
-	request, err := http.NewRequestWithContext(ctx, http.MethodGet, c.baseURL(n)+path, nil)
+func (c *Cluster) get(ctx context.Context, n Node, path string, answer any) error {
+	return c.call(ctx, n, httpcall.Request{Method: http.MethodGet, Path: path}, nil, answer)
+}
+
+// call is nodeclient.Client.Call as the cluster's operator. Its error has no class.
+func (c *Cluster) call(ctx context.Context, n Node, req httpcall.Request, body, answer any) error {
+	operator, err := c.NodeClient()
 	if err != nil {
 		return err
 	}
-	_, err = c.do(request, to)
-	return err
-}
-
-// do sends a request, and decodes its JSON response into to. An error response is returned as a *client.Problem.
-func (c *Cluster) do(request *http.Request, to any) (status int, err error) {
-	httpClient, err := c.NewHTTPClient()
-	if err != nil {
-		return 0, err
-	}
-	begun := time.Now()
-	response, err := httpClient.Do(request)
-	if err != nil {
-		return 0, silence.Describe(request.URL.Host, time.Since(begun), err)
-	}
-	defer func() { _ = response.Body.Close() }()
-	text, err := io.ReadAll(io.LimitReader(response.Body, 8<<20))
-	if err != nil {
-		return response.StatusCode, err
-	}
-	var p client.Problem
-	if strings.HasPrefix(response.Header.Get("Content-Type"), "application/problem+json") && json.Unmarshal(text, &p) == nil {
-		return response.StatusCode, &p
-	}
-	if err := json.Unmarshal(text, to); err != nil {
-		return response.StatusCode, fmt.Errorf("%s answers %s with invalid JSON: %w",
-			request.URL.Host, response.Status, err)
-	}
-	return response.StatusCode, nil
+	return httpcall.Cause(operator.Call(ctx, n.Address, req, body, answer))
 }
 
 // ErrRefused means that this cluster cannot be initialised; the text says why.
@@ -209,42 +189,34 @@ var ErrRefused = errors.New("the acceptors refuse to be initialised")
 // Initialise forms the cluster, and returns its id. It also succeeds if the cluster was formed before. It asks the
 // acceptors in turn until ctx ends, and all of them must be running.
 func (c *Cluster) Initialise(ctx context.Context, progress ProgressFunc) (paxos.ClusterID, error) {
-	report := progress.onChange()
+	operator, err := c.NodeClient()
+	if err != nil {
+		return paxos.ClusterID{}, err
+	}
 	acceptors := c.NodesWithRole(paxos.AcceptorRole)
-	var cluster paxos.ClusterID
-	attempt := -1
-	err := poll(ctx, roundInterval, func() (bool, string, error) {
-		attempt++
-		acceptor := acceptors[attempt%len(acceptors)]
-		if st := c.State(acceptor.ID); st.Status == Stopped {
-			return false, "", c.endedError(acceptor.ID, st) // all acceptors are needed
-		}
-		answer, err := c.postInit(ctx, acceptor)
-		pending := "the acceptors to form the cluster"
+	var addresses []string
+	for _, n := range acceptors {
+		addresses = append(addresses, n.Address)
+	}
+	report, pending := progress.onChange(), "the acceptors to form the cluster"
+	result, err := nodeclient.Form(ctx, addresses, operator.Initialise, func(waiting []paxos.NodeID, err error) error {
 		switch {
+		case ctx.Err() != nil: // the request was cut short
 		case err != nil:
-			pending += ": " + err.Error()
-		case answer.Progress == paxos.InitRefused:
-			return false, "", fmt.Errorf("%w: %s", ErrRefused, answer.Why)
-		case answer.Progress == paxos.InitForming:
-			pending += fmt.Sprintf(", of which %v have not answered", answer.Waiting)
+			pending = fmt.Sprintf("the acceptors to form the cluster: %v", httpcall.Cause(err))
 		default:
-			cluster = answer.Cluster
-			return true, "", nil
+			pending = fmt.Sprintf("the acceptors to form the cluster, of which %v have not answered", waiting)
 		}
 		report(pending)
-		return false, pending, nil
+		return c.checkRunning(acceptors) // all acceptors are needed
 	})
-	return cluster, err
-}
-
-func (c *Cluster) postInit(ctx context.Context, n Node) (answer paxos.Initialised, err error) {
-	request, err := http.NewRequestWithContext(ctx, http.MethodPost, c.baseURL(n)+"/init", bytes.NewReader(nil))
-	if err != nil {
-		return answer, err
+	switch {
+	case errors.Is(err, nodeclient.ErrNotFormed):
+		err = &WaitError{context.Cause(ctx), pending}
+	case result.Progress == paxos.InitRefused:
+		err = fmt.Errorf("%w: %s", ErrRefused, result.Why)
 	}
-	_, err = c.do(request, &answer)
-	return answer, err
+	return result.Cluster, err
 }
 
 // WaitLeader waits until a proposer leads, and returns its id. If two claim to lead, it returns the one with the higher
@@ -295,15 +267,11 @@ func (c *Cluster) whileAllRun(ctx context.Context) (context.Context, func()) {
 	ctx, cancel := context.WithCancelCause(ctx)
 	var watcher sync.WaitGroup
 	watcher.Go(func() {
-		_ = poll(ctx, roundInterval, func() (bool, string, error) {
-			for _, n := range c.nodes {
-				if st := c.State(n.ID); st.Status == Stopped {
-					cancel(c.endedError(n.ID, st))
-					return true, "", nil
-				}
+		for range sleep.Every(ctx, roundInterval) {
+			if err := c.checkRunning(c.nodes); err != nil {
+				cancel(err)
 			}
-			return false, "", nil
-		})
+		}
 	})
 	return ctx, func() { cancel(nil); watcher.Wait() }
 }

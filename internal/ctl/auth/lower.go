@@ -57,13 +57,13 @@ func lowerTLS(ctx context.Context, env *cli.Env, p *cli.Cluster) error {
 	wanted := nodes[0].Health.TLSRequire
 	nodes = slices.DeleteFunc(nodes, func(n diagnose.NodeStatus) bool { return !n.EnforcesMoreTLS() })
 	for _, n := range nodes { // one node is enough, unless the network is split
-		if err := p.LowerTLS(ctx, n.Address); err != nil {
+		if err := p.Nodes.LowerTLS(ctx, n.Address); err != nil {
 			return err
 		}
 	}
 	if len(nodes) > 0 {
 		sleep.For(ctx, propagationTime)
-		health, err := p.Health(ctx, nodes[0].Address)
+		health, err := p.Nodes.Health(ctx, nodes[0].Address)
 		if err != nil {
 			return err
 		} else if health.TLSEnforced != wanted {

@@ -20,6 +20,7 @@ import (
 	"paxos/internal/cluster/diagnose"
 	"paxos/internal/ctl/cli"
 	"paxos/internal/disk/snapshot"
+	"paxos/internal/wire/nodeclient"
 	"paxos/paxos"
 )
 
@@ -60,7 +61,7 @@ func (b *backupCmd) bytesPerSecond(size int64) rate.Limit {
 func estimateSize(ctx context.Context, p *cli.Cluster, learner string) int64 {
 	ctx, cancel := context.WithTimeout(ctx, 2*p.AnswerTimeout())
 	defer cancel()
-	if h, err := p.Health(ctx, learner); err == nil && h.Limits != nil {
+	if h, err := p.Nodes.Health(ctx, learner); err == nil && h.Limits != nil {
 		return int64(max(h.Limits.UsedBytes, h.Limits.DiskUsedBytes))
 	}
 	return 0
@@ -121,7 +122,7 @@ func (b *backupCmd) furthestFirst(ctx context.Context, p *cli.Cluster, learners 
 	var asking sync.WaitGroup
 	for i, address := range learners {
 		asking.Go(func() {
-			health, _ := p.Health(ctx, address) // an unhealthy learner reports its state too
+			health, _ := p.Nodes.Health(ctx, address) // an unhealthy learner reports its state too
 			state, _ := api.DecodeRoleState(health.State)
 			list[i] = progress{address, health.Node, state.Applied, state.CaughtUp}
 		})
@@ -159,16 +160,8 @@ func backupError(err error) error {
 func (b *backupCmd) backUpFrom(ctx context.Context, p *cli.Cluster, learner string, out *countedWriter) (Summary,
 	error) {
 	begun := time.Now()
-	var options []client.ReadOption
-	if b.stale {
-		options = append(options, client.Stale)
-	}
 	size := estimateSize(ctx, p, learner)
-	open := p.Snapshot
-	if out.mayStall {
-		open = p.PatientSnapshot
-	}
-	state, err := open(ctx, learner, options...)
+	state, err := p.Nodes.Snapshot(ctx, learner, nodeclient.SnapshotOptions{IsStale: b.stale, MayStall: out.mayStall})
 	if err != nil {
 		return Summary{}, err
 	}

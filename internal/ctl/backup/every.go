@@ -123,7 +123,7 @@ func (k *scheduleCmd) untilDue(ctx context.Context, p *cli.Cluster) (time.Durati
 func fetchClusterID(ctx context.Context, p *cli.Cluster) (paxos.ClusterID, error) {
 	var failure, blank error
 	for _, address := range p.Endpoints {
-		switch h, err := p.Health(ctx, address); {
+		switch h, err := p.Nodes.Health(ctx, address); {
 		case err != nil:
 			failure = silence.Pick(failure, err)
 		case h.Cluster.IsZero():

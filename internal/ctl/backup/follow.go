@@ -23,6 +23,7 @@ import (
 	"paxos/internal/ctl/cli"
 	"paxos/internal/disk/archive"
 	"paxos/internal/disk/backups"
+	"paxos/internal/wire/httpcall"
 	"paxos/paxos"
 )
 
@@ -114,7 +115,7 @@ func (f *followCmd) keepFollowing(ctx context.Context, follower *archive.Followe
 			f.reportProblem(ctx, err)
 		}
 		needsOperator := slices.Contains([]int{exit.Usage, exit.NotFound, exit.Denied}, cli.ExitCode(err))
-		cannotBegin := needsOperator && !f.hasStored && !cli.IsCertificateRefused(err) // new files may arrive
+		cannotBegin := needsOperator && !f.hasStored && !httpcall.IsCertificateRefused(err) // new files may arrive
 		if cannotBegin || errors.Is(err, archive.ErrWasEncrypted) {
 			return err
 		}
@@ -183,7 +184,7 @@ func (f *followCmd) follow(ctx context.Context, follower *archive.Follower) erro
 		return err
 	}
 	defer p.Close()
-	if _, err := fetchClusterID(ctx, p); cli.IsCertificateRefused(err) {
+	if _, err := fetchClusterID(ctx, p); httpcall.IsCertificateRefused(err) {
 		return err
 	} else if err != nil { // drop its hint to run init: a restore may be pending
 		return exit.Errorf(cli.ExitCode(err), "", "waiting for the cluster: %s", cli.Sentence(err))
@@ -193,7 +194,7 @@ func (f *followCmd) follow(ctx context.Context, follower *archive.Follower) erro
 		return err
 	}
 	for _, address := range pool.addresses() {
-		if h, err := p.Health(ctx, address); err == nil && h.Custom {
+		if h, err := p.Nodes.Health(ctx, address); err == nil && h.Custom {
 			return errCustomState
 		} else if err == nil {
 			break

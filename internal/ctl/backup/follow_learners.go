@@ -116,7 +116,7 @@ func (p *learnerPool) readPage(ctx context.Context, address string, from paxos.S
 	ctx, cancel := context.WithTimeout(ctx, p.pageTimeout)
 	defer cancel()
 	begun := time.Now()
-	page, err := p.cluster.ReadLog(ctx, address, from)
+	page, err := p.cluster.Nodes.ReadLog(ctx, address, from)
 	if err == nil || errors.Is(ctx.Err(), context.DeadlineExceeded) {
 		p.pageTimeout = min(max(2*time.Since(begun), p.pageTimeout/2, minPageTimeout), maxPageTimeout)
 	}
@@ -146,7 +146,8 @@ func (p *learnerPool) Report(ctx context.Context, a api.Archive) {
 	var reporting sync.WaitGroup
 	for _, address := range p.addresses() {
 		reporting.Go(func() {
-			if err := p.cluster.ReportArchive(ctx, address, a); err == nil || errors.As(err, new(*client.Problem)) {
+			err := p.cluster.Nodes.ReportArchive(ctx, address, a)
+			if err == nil || errors.As(err, new(*client.Problem)) {
 				p.failed.Delete(address)
 			}
 		})

@@ -189,7 +189,7 @@ func (r *recoverCmd) makePlan(ctx context.Context, onto, without []paxos.NodeID)
 				"directories, and run paxosctl restore", "only its own program can apply the log of %s", n.ID)
 		}
 		if n.Role == paxos.LearnerRole && n.Health != nil {
-			m, _ := r.cluster.Membership(shortCtx, n.Address) // a learner without a cluster reports no disks
+			m, _ := r.cluster.Nodes.Membership(shortCtx, n.Address) // a learner without a cluster reports no disks
 			reportedDisks = append(reportedDisks, m.Disks...)
 		}
 	}

@@ -27,7 +27,7 @@ func (r *recoverCmd) nodeSources(ctx context.Context) (sources []*salvage.Source
 			}
 			continue
 		}
-		health, err := r.cluster.Health(ctx, s.Address)
+		health, err := r.cluster.Nodes.Health(ctx, s.Address)
 		if err == nil {
 			s.Health = &health
 			s.State, err = api.DecodeRoleState(health.State)
@@ -96,7 +96,7 @@ func (r *recoverCmd) learnerSources(s *survivor) []*salvage.Source {
 
 // fetchState reads the state of a learner that has left its cluster.
 func (r *recoverCmd) fetchState(ctx context.Context, s *survivor, spill kv.Spill) (*kv.View, error) {
-	from, err := r.cluster.LeftState(ctx, s.Address)
+	from, err := r.cluster.Nodes.LeftState(ctx, s.Address)
 	if err != nil {
 		return nil, err
 	}
@@ -155,5 +155,5 @@ func (r *recoverCmd) fetchVotes(ctx context.Context, s *survivor, from paxos.Slo
 	ctx, cancel := context.WithTimeout(ctx, stallLimit)
 	defer cancel()
 	defer r.onProgress()
-	return r.cluster.Voted(ctx, s.Address, from)
+	return r.cluster.Nodes.Voted(ctx, s.Address, from)
 }

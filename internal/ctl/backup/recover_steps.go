@@ -122,10 +122,9 @@ func (r *recoverCmd) formCluster(ctx context.Context, cluster paxos.ClusterID, n
 	header := snapshot.Header{Cluster: cluster, Config: c.Stamp(), Slot: next.Applied() - 1}
 	for _, id := range slices.DeleteFunc(slices.Clone(p.Learners), p.HasJoined) {
 		err := callWithWatchdog(ctx, r.cluster, p.Nodes[id].NodeStatus, func(ctx context.Context) error {
-			_, err := r.cluster.InstallRecovered(ctx, p.Nodes[id].Address, func(w io.Writer) error {
+			return r.cluster.Nodes.InstallRecovered(ctx, p.Nodes[id].Address, func(w io.Writer) error {
 				return cli.WriteState(io.MultiWriter(w, r.newProgressWriter("sent to "+string(id))), header, next)
 			})
-			return err
 		})
 		if err != nil {
 			return fmt.Errorf("%s: %w", id, err)
@@ -155,7 +154,7 @@ func (r *recoverCmd) sendStep(ctx context.Context, node diagnose.NodeStatus, ste
 	ctx, cancel := context.WithTimeout(ctx, stallLimit)
 	defer cancel()
 	return callWithWatchdog(ctx, r.cluster, node, func(ctx context.Context) error {
-		return r.cluster.Recover(ctx, node.Address, step)
+		return r.cluster.Nodes.Recover(ctx, node.Address, step)
 	})
 }
 

@@ -67,7 +67,7 @@ func (r *restoreCmd) createCluster(ctx context.Context, p *cli.Cluster) error {
 	if err != nil {
 		return err
 	}
-	out.AlreadyRestored = formed.Progress == "already"
+	out.AlreadyRestored = formed.Progress == paxos.InitAlready
 	r.RecordChange("the cluster %s was restored from %s", plan.Cluster, b.name)
 	latest, err := p.AwaitReads(ctx)
 	if view, ok := state.(*kv.View); ok && errors.Is(err, client.ErrDenied) {
@@ -154,10 +154,9 @@ func (r *restoreCmd) installState(ctx context.Context, p *cli.Cluster, plan rest
 	for _, n := range plan.Learners {
 		go func() {
 			answers <- answer{n.ID, callWithWatchdog(ctx, p, n, func(ctx context.Context) error {
-				_, err := p.Install(ctx, n.Address, func(w io.Writer) error {
+				return p.Nodes.Install(ctx, n.Address, func(w io.Writer) error {
 					return cli.WriteState(byteCountingWriter{w, &written}, header, state)
 				})
-				return err
 			})}
 		}()
 	}
@@ -220,7 +219,7 @@ func noteProgress(pr *cli.Printer, format string, args ...any) {
 
 // formCluster asks the acceptors to form the new cluster, with a log that begins at the first slot after state.
 func (r *restoreCmd) formCluster(ctx context.Context, p *cli.Cluster, plan restorePlan,
-	state firstState) (client.Initialised, error) {
+	state firstState) (paxos.Initialised, error) {
 	if r.Timeout == 0 {
 		var cancel context.CancelFunc
 		ctx, cancel = context.WithTimeout(ctx, cli.FormTimeout)
@@ -232,8 +231,8 @@ func (r *restoreCmd) formCluster(ctx context.Context, p *cli.Cluster, plan resto
 	}
 	request := paxos.Begin{NewCluster: plan.Cluster, NewConfig: plan.Config, First: state.Applied(), Time: state.Time()}
 	formed, err := r.FormCluster(ctx, addresses, "start all acceptors; the same command resumes",
-		func(ctx context.Context, address string) (client.Initialised, error) {
-			return p.Begin(ctx, address, request)
+		func(ctx context.Context, address string) (paxos.Initialised, error) {
+			return p.Nodes.Begin(ctx, address, request)
 		})
 	if err == nil && formed.Cluster != plan.Cluster {
 		return formed, exit.Errorf(exit.Conflict, "somebody else made a cluster meanwhile; "+existingClusterHint,

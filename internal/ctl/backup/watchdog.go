@@ -37,7 +37,7 @@ func awaitNodeFailure(ctx context.Context, p *cli.Cluster, node diagnose.NodeSta
 	const hint = "repeat the command when it runs"
 	for lastAnswer := time.Now(); sleep.For(ctx, watchInterval); {
 		shortCtx, cancel := context.WithTimeout(ctx, watchInterval)
-		health, err := p.Health(shortCtx, node.Address)
+		health, err := p.Nodes.Health(shortCtx, node.Address)
 		switch cancel(); {
 		case err == nil && health.Start != node.Health.Start:
 			return exit.Errorf(exit.Unavailable, hint, "%s has restarted", node.ID)

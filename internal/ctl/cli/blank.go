@@ -30,8 +30,8 @@ func (env *Env) failedAsBlank(ctx context.Context, err error) bool {
 	defer cancel()
 	defer p.Close()
 	nodes, err := env.Nodes(ctx, p)
-	return err == nil &&
-		diagnose.AllBlank(nodes, func(n diagnose.Target) (client.Health, error) { return p.Health(ctx, n.Address) })
+	health := func(n diagnose.Target) (client.Health, error) { return p.Nodes.Health(ctx, n.Address) }
+	return err == nil && diagnose.AllBlank(nodes, health)
 }
 
 // IsBlank reports whether all nodes of a local cluster answer, and none has joined a cluster.

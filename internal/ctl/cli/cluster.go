@@ -19,14 +19,17 @@ import (
 	"paxos/internal/cluster/kube"
 	"paxos/internal/cluster/local"
 	"paxos/internal/security/tlsnet"
+	"paxos/internal/wire/httpcall"
+	"paxos/internal/wire/nodeclient"
 	"paxos/paxos"
 )
 
 // Cluster is the cluster that a command talks to, with a client for its client services.
 type Cluster struct {
-	*client.Client                // calls the client services
-	Local          *local.Cluster // nil unless it is a local cluster
-	Kube           *kube.Cluster  // nil if it is not on Kubernetes
+	*client.Client                    // calls the client services
+	Nodes          *nodeclient.Client // calls single nodes, over the connections of Client
+	Local          *local.Cluster     // nil unless it is a local cluster
+	Kube           *kube.Cluster      // nil if it is not on Kubernetes
 	Endpoints      []string
 	NodeAddress    string                // the address of --node, which Client then uses; otherwise ""
 	Secure         bool                  // the nodes speak TLS
@@ -98,14 +101,14 @@ func (env *Env) findCluster(ctx context.Context) (*Cluster, error) {
 	if p.authorization, err = env.authorization(p); err != nil {
 		return nil, err
 	}
-	if p.Client, err = p.ClientFor(p.Endpoints); errors.Is(err, client.ErrPlainCredentials) {
+	if err = p.connect(p.Endpoints); errors.Is(err, client.ErrPlainCredentials) {
 		return nil, exit.Errorf(exit.Usage, "nothing was sent; --tls-ca FILE or $PAXOS_TLS_CA turns TLS on",
 			"%s: %w", given.source, err)
 	} else if err != nil {
 		return nil, exit.Usagef("%s: %w", given.source, err)
 	}
 	env.awaitEndpoints(ctx, p)
-	if err := given.checkPrefixes(ctx, p.Client); err != nil {
+	if err := given.checkPrefixes(ctx, p.Nodes); err != nil {
 		return nil, err
 	}
 	env.Cluster = p
@@ -152,13 +155,13 @@ func (env *Env) startHint(err error, fallback string) string {
 // platform is the local cluster or Kubernetes; other clusters have none.
 func (env *Env) Nodes(ctx context.Context, p *Cluster) ([]diagnose.Target, error) {
 	found, err := env.GossipMembers(ctx, p)
-	if err != nil && p.Local == nil && p.Kube == nil || IsCertificateRefused(err) {
+	if err != nil && p.Local == nil && p.Kube == nil || httpcall.IsCertificateRefused(err) {
 		return nil, err
 	}
 	// Without a platform, make nodes of other clusters refuse our requests. With one, every node that it lists must be
 	// examined, even if the node has another cluster's directory.
 	if p.Local == nil && p.Kube == nil {
-		p.BindNodes(found.Lineage)
+		p.Nodes.Bind(found.Lineage)
 	}
 	var list []diagnose.Target
 	for _, m := range found.Members {
@@ -238,10 +241,10 @@ func (env *Env) AddressesOf(ctx context.Context, p *Cluster, role paxos.RoleName
 		return list, nil // gossip would list the same nodes again, by their pods' addresses
 	}
 	found, err := env.GossipMembers(ctx, p)
-	if err != nil && len(list) == 0 || IsCertificateRefused(err) {
+	if err != nil && len(list) == 0 || httpcall.IsCertificateRefused(err) {
 		return nil, err
 	}
-	p.BindNodes(found.Lineage)
+	p.Nodes.Bind(found.Lineage)
 	for _, m := range found.Members {
 		if m.Role == role && m.State != "left" && !slices.Contains(list, m.REST) {
 			list = append(list, m.REST)
@@ -314,7 +317,7 @@ func (p *Cluster) AnswerTimeout() time.Duration {
 // them. It includes keys whose current value is lost, or whose value the learner needs to apply the next slot.
 func lostKeysAt(ctx context.Context, p *Cluster, address string) (quoted []string) {
 	const limit = 20
-	losses, _ := p.Losses(ctx, address) // on error, explain points to the learner's log
+	losses, _ := p.Nodes.Losses(ctx, address) // on error, explain points to the learner's log
 	for _, v := range losses.Values {
 		if (v.Current || v.Awaited) && len(quoted) < limit {
 			quoted = append(quoted, strconv.Quote(string(v.Key)))
@@ -325,7 +328,7 @@ func lostKeysAt(ctx context.Context, p *Cluster, address string) (quoted []strin
 
 // fetchStatus returns a node's status. If the node is silent, the platform supplies the reason where it can.
 func fetchStatus(ctx context.Context, p *Cluster, t diagnose.Target) diagnose.NodeStatus {
-	h, err := p.Health(ctx, t.Address)
+	h, err := p.Nodes.Health(ctx, t.Address)
 	if d := h.Disk; d != nil && d.LostValues > 0 && len(d.LostKeys) == 0 {
 		d.LostKeys = lostKeysAt(ctx, p, t.Address)
 	}

@@ -2,15 +2,15 @@ package cli
 
 import (
 	"context"
+	"encoding/json"
 	"errors"
 	"net/url"
 	"path"
 	"strings"
 
-	json "github.com/go-json-experiment/json/v1" // the client's decoder
-
 	"paxos/client"
 	"paxos/internal/base/exit"
+	"paxos/internal/wire/nodeclient"
 )
 
 // endpoints are the addresses of client services, as the user gave them.
@@ -55,7 +55,7 @@ func (e endpoints) checkForm() error {
 // checkPrefixes rejects an address with a path under which no node answers. With http://127.0.0.1:6001/kv, for example,
 // the key "color" would become "kv/color". If all addresses have a path and none answers at all, it returns the last
 // one's error.
-func (e endpoints) checkPrefixes(ctx context.Context, c *client.Client) error {
+func (e endpoints) checkPrefixes(ctx context.Context, c *nodeclient.Client) error {
 	var silent error
 	answered := false
 	for _, address := range e.list {

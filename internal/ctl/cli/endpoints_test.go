@@ -6,8 +6,7 @@ import (
 	"net/http/httptest"
 	"testing"
 
-	"paxos/client"
-	"paxos/test/support/testutil"
+	"paxos/internal/wire/nodeclient"
 )
 
 func TestRefusedByProxyKnowsAProxysOwnHealthPage(t *testing.T) {
@@ -16,9 +15,7 @@ func TestRefusedByProxyKnowsAProxysOwnHealthPage(t *testing.T) {
 			_, _ = io.WriteString(w, page)
 		}))
 		defer proxy.Close()
-		c, err := client.New([]string{proxy.URL + "/paxos"})
-		testutil.Must(t, err)
-		defer c.Close()
+		c := &nodeclient.Client{HTTP: proxy.Client()}
 		if _, err := c.Health(t.Context(), proxy.URL+"/paxos"); !refusedByProxy(err, "paxos") {
 			t.Errorf("the page %s does not count as a proxy's: %v", page, err)
 		}

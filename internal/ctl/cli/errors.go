@@ -10,6 +10,7 @@ import (
 	"paxos/internal/cluster/kube"
 	"paxos/internal/cluster/local"
 	"paxos/internal/service"
+	"paxos/internal/wire/httpcall"
 )
 
 // ExitCode returns the exit code for an error.
@@ -74,7 +75,7 @@ func Describe(err error) (sentence, hint string) {
 		return problem.Detail, translateHint(problem.Hint)
 	case errors.Is(err, service.ErrUsage):
 		return strings.TrimPrefix(err.Error(), service.ErrUsage.Error()+": "), "see --help"
-	case IsCertificateRefused(err):
+	case httpcall.IsCertificateRefused(err):
 		return strings.TrimPrefix(err.Error(), client.ErrDenied.Error()+": "), RefusedCertificateHint
 	case errors.Is(err, client.ErrUnavailable) && errors.As(err, &kubeErr) && kubeErr.AffectsCluster():
 		return kubeErr.Detail, kubeErr.Hint

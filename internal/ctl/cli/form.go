@@ -3,7 +3,6 @@ package cli
 import (
 	"context"
 	"errors"
-	"fmt"
 	"strings"
 	"time"
 
@@ -11,6 +10,8 @@ import (
 	"paxos/internal/base/exit"
 	"paxos/internal/base/human"
 	"paxos/internal/cluster/diagnose"
+	"paxos/internal/wire/httpcall"
+	"paxos/internal/wire/nodeclient"
 	"paxos/paxos"
 )
 
@@ -23,61 +24,48 @@ var ErrNoAcceptor = exit.Errorf(exit.Unavailable, "name some with --acceptors", 
 // FormCluster forms a new cluster: it sends request to the acceptors in turn, until one reports that forming is done.
 // timeoutHint is shown if ctx ends first.
 func (env *Env) FormCluster(ctx context.Context, acceptors []string, timeoutHint string,
-	request func(context.Context, string) (client.Initialised, error)) (client.Initialised, error) {
+	request nodeclient.FormRequest) (paxos.Initialised, error) {
 	if len(acceptors) == 0 {
-		return client.Initialised{}, ErrNoAcceptor
+		return paxos.Initialised{}, ErrNoAcceptor
 	}
-	ticker := time.NewTicker(200 * time.Millisecond)
-	defer ticker.Stop()
-	printed, answered := map[string]bool{}, false
+	printed, answered, pending := map[string]bool{}, false, ""
 	refusals := 0       // consecutive refusals of the certificate
 	var noLearner error // the last refusal caused by a silent learner
-	for attempt := 0; ; attempt++ {
-		pending := "the acceptors to form the cluster"
-		attemptCtx, cancel := context.WithTimeout(ctx, 2*time.Second)
-		result, err := request(attemptCtx, acceptors[attempt%len(acceptors)])
-		cancel()
+	result, err := nodeclient.Form(ctx, acceptors, request, func(waiting []paxos.NodeID, err error) error {
 		if lacksLearner(err) {
 			sentence, hint := Describe(err)
 			noLearner = exit.Errorf(exit.Unavailable, hint, "%s", sentence)
 		}
-		if refusals++; !IsCertificateRefused(err) {
+		if refusals++; !httpcall.IsCertificateRefused(err) {
 			refusals = 0
 		}
+		answered, pending = answered || err == nil, "the acceptors to form the cluster"
 		switch {
 		case refusals == len(acceptors) && !answered:
-			return result, err
-		case errors.Is(err, client.ErrConflict), errors.Is(err, client.ErrBadRequest), errors.Is(err, client.ErrNotFound):
-			return result, withRecoverHint(err)
+			return err
 		case err != nil:
 			pending += " (" + Sentence(err) + ")"
-		case result.Progress != "forming":
-			return result, nil
-		default:
-			answered = true
-			if len(result.Waiting) > 0 {
-				pending = fmt.Sprintf("%s to answer", human.List(result.Waiting))
-			}
+		case len(waiting) > 0:
+			pending = human.List(waiting) + " to answer"
 		}
 		if !printed[pending] {
 			env.Note("waiting for %s", pending)
 			printed[pending] = true
 		}
-		select {
-		case <-ctx.Done():
-			if !answered && noLearner != nil {
-				return result, noLearner
-			}
-			if !answered {
-				return result, exit.Errorf(exit.Unavailable,
-					"are the acceptors there? See --acceptors, and paxosctl members",
-					"no acceptor accepted the request: waiting for %s", pending)
-			}
-			return result, exit.Errorf(exit.Unknown, timeoutHint, "the cluster is not formed yet: waiting for %s",
-				pending)
-		case <-ticker.C:
-		}
+		return nil
+	})
+	switch {
+	case err == nil:
+		return result, nil
+	case !errors.Is(err, nodeclient.ErrNotFormed):
+		return result, withRecoverHint(err)
+	case answered:
+		return result, exit.Errorf(exit.Unknown, timeoutHint, "%w: waiting for %s", err, pending)
+	case noLearner != nil:
+		return result, noLearner
 	}
+	return result, exit.Errorf(exit.Unavailable, "are the acceptors there? See --acceptors, and paxosctl members",
+		"no acceptor accepted the request: waiting for %s", pending)
 }
 
 // withRecoverHint suggests paxosctl recover if a blank acceptor refuses because it has heard of an existing cluster.
@@ -97,18 +85,15 @@ func (p *Cluster) AwaitReads(ctx context.Context) (client.Keys, error) {
 	defer cancel()
 	if !p.id.IsZero() {
 		p.id = paxos.ClusterID{} // the new cluster has a different id
-		c, err := p.ClientFor(p.Endpoints)
-		if err != nil {
+		if err := p.connect(p.Endpoints); err != nil {
 			return client.Keys{}, err
 		}
-		p.Close()
-		p.Client = c
 	}
 	for {
 		shortCtx, stop := context.WithTimeout(ctx, diagnose.AnswerTimeout)
 		latest, err := p.Count(shortCtx, client.Prefix(""))
 		if KindOf(err) == "not-found" {
-			if h, _ := p.Health(shortCtx, p.Endpoints[0]); h.Custom && h.Serving != nil && *h.Serving {
+			if h, _ := p.Nodes.Health(shortCtx, p.Endpoints[0]); h.Custom && h.Serving != nil && *h.Serving {
 				err = nil
 			}
 		}

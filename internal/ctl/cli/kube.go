@@ -92,10 +92,23 @@ func (env *Env) findOnKube(ctx context.Context) (*Cluster, error) {
 	if p.authorization, err = env.authorization(p); err != nil {
 		return nil, err
 	}
-	if p.Client, err = p.ClientFor(p.Endpoints); err != nil {
+	if err = p.connect(p.Endpoints); err != nil {
 		return nil, err
 	}
 	return p, nil
+}
+
+// connect makes p use the client services at addresses.
+func (p *Cluster) connect(addresses []string) error {
+	c, err := p.ClientFor(addresses)
+	if err != nil {
+		return err
+	}
+	if p.Client != nil {
+		p.Close()
+	}
+	p.Client, p.Nodes = c, client.NodeClientOf(c)
+	return nil
 }
 
 // ClientFor returns a client for addresses, with the cluster's transport and credentials.

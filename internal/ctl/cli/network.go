@@ -74,7 +74,7 @@ func retryAtEndpoints(ctx context.Context, p *Cluster, silent diagnose.NodeStatu
 		asking.Go(func() {
 			t := silent.Target
 			t.Address = address
-			if h, err := p.Health(ctx, address); err == nil && h.Node == t.ID && h.Role == t.Role {
+			if h, err := p.Nodes.Health(ctx, address); err == nil && h.Node == t.ID && h.Role == t.Role {
 				first.Do(func() { status = diagnose.StatusOf(t, h, nil); cancel() })
 			}
 		})

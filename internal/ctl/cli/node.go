@@ -23,13 +23,8 @@ func (env *Env) useNode(ctx context.Context, p *Cluster) error {
 	if err != nil {
 		return err
 	}
-	c, err := p.ClientFor([]string{address})
-	if err != nil {
-		return err
-	}
-	p.Close()
-	p.Client, p.NodeAddress = c, address
-	return nil
+	p.NodeAddress = address
+	return p.connect([]string{address})
 }
 
 // AddressOf returns a node's address. It asks Kubernetes or the local cluster before gossip, because they need no

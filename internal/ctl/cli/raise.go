@@ -25,12 +25,12 @@ func (env *Env) RaiseNewClusterVersion(ctx context.Context, p *Cluster) {
 	for _, address := range learners {
 		// Retry while the learner refuses: it may not know its cluster yet, or not have heard from all nodes.
 		for isRefused := true; isRefused; {
-			_, err := p.RaiseVersion(ctx, address)
+			_, err := p.Nodes.RaiseVersion(ctx, address)
 			_, hasAnswered := errors.AsType[*client.Problem](err)
 			isRefused = hasAnswered && !errors.Is(err, client.ErrDenied) && sleep.For(ctx, raiseInterval)
 		}
 		for isPending := true; isPending; {
-			h, _ := p.Health(ctx, address)
+			h, _ := p.Nodes.Health(ctx, address)
 			isPending = h.Users == api.UsersPending && sleep.For(ctx, raiseInterval)
 		}
 	}

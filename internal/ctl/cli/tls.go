@@ -14,7 +14,6 @@ import (
 	"paxos/client"
 	"paxos/internal/base/exit"
 	"paxos/internal/base/human"
-	"paxos/internal/base/silence"
 	"paxos/internal/security/certs"
 )
 
@@ -88,12 +87,6 @@ func (env *Env) tlsHint(err error) string {
 		return "nothing was changed; --tls-ca FILE names the authority to trust, such as certs/ca.crt"
 	}
 	return ""
-}
-
-// IsCertificateRefused reports whether a call has failed because all its addresses refuse the caller's certificate. A
-// command that asks one node after another passes over such a node, and reports the error of silence.Pick.
-func IsCertificateRefused(err error) bool {
-	return errors.Is(err, client.ErrDenied) && silence.CertRejected(err)
 }
 
 // RefusedCertificateHint is the hint for an error for which IsCertificateRefused is true.

@@ -12,6 +12,8 @@ import (
 	"paxos/internal/audit"
 	"paxos/internal/cluster/diagnose"
 	"paxos/internal/ctl/cli"
+	"paxos/internal/wire/httpcall"
+	"paxos/internal/wire/nodeclient"
 	"paxos/paxos"
 )
 
@@ -61,7 +63,7 @@ func (l *scanner) scan(ctx context.Context) error {
 			if ctx.Err() != nil {
 				return ctx.Err()
 			}
-			if errors.Is(err, client.ErrDenied) && !cli.IsCertificateRefused(err) {
+			if errors.Is(err, client.ErrDenied) && !httpcall.IsCertificateRefused(err) {
 				return err // only root may read the log
 			}
 			n.silentReason, _ = cli.Describe(err)
@@ -104,8 +106,8 @@ func (l *scanner) scanNode(ctx context.Context, n *scannedNode) error {
 func (l *scanner) scanEvents(ctx context.Context, n *scannedNode) error {
 	for {
 		callCtx, cancel := context.WithTimeout(ctx, diagnose.AnswerTimeout)
-		page, err := l.cluster.Events(callCtx, n.Address,
-			client.Events{Since: n.lastEvent, FromStart: n.lastEvent == 0, Limit: maxEvents})
+		page, err := l.cluster.Nodes.Events(callCtx, n.Address,
+			nodeclient.Events{Since: n.lastEvent, FromStart: n.lastEvent == 0, Limit: maxEvents})
 		cancel()
 		switch {
 		case err != nil:
@@ -146,7 +148,7 @@ func (l *scanner) scanLog(ctx context.Context, n *scannedNode) error {
 			n.skippedBelow = max(n.skippedBelow, at)
 		}
 		callCtx, cancel := context.WithTimeout(ctx, diagnose.AnswerTimeout)
-		page, err := l.cluster.Chosen(callCtx, n.Address, at, entriesPerPage)
+		page, err := l.cluster.Nodes.Chosen(callCtx, n.Address, at, entriesPerPage)
 		cancel()
 		var refused *client.Problem
 		switch {

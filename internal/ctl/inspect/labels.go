@@ -5,7 +5,6 @@ import (
 	"fmt"
 	"slices"
 	"strconv"
-	"strings"
 	"sync"
 
 	"paxos/internal/cluster/diagnose"
@@ -31,14 +30,8 @@ type voteKey struct {
 // carry no values. A client service returns a label if the caller may read the value and an acceptor still has it.
 type labeler struct {
 	note      func(format string, args ...any)
-	routes    *cli.Routes
-	endpoints []string
+	cluster   *cli.Cluster
 	hasWarned bool
-}
-
-func newLabeler(p *cli.Cluster, note func(string, ...any)) (*labeler, error) {
-	routes, err := p.NewRoutes()
-	return &labeler{note: note, routes: routes, endpoints: p.Endpoints}, err
 }
 
 // labels returns the labels of the votes in the given slots, newest first and for at most maxPages pages. If lookups
@@ -72,9 +65,9 @@ func (l *labeler) labels(ctx context.Context, slots []paxos.Slot) map[voteKey]st
 // page asks the client services in turn for the labels from one slot on.
 func (l *labeler) page(ctx context.Context, first paxos.Slot) (page observe.Labels, err error) {
 	path := fmt.Sprintf("/ui/api/values?from=%d&limit=%d", first, slotsPerPage)
-	for _, address := range l.endpoints {
+	for _, address := range l.cluster.Endpoints {
 		attempt, cancel := context.WithTimeout(ctx, labelsTimeout)
-		err = l.routes.Call(attempt, strings.TrimSuffix(address, "/")+path, nil, &page)
+		err = l.cluster.Nodes.Get(attempt, address, path, &page)
 		cancel()
 		if err == nil {
 			break

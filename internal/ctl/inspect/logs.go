@@ -15,6 +15,7 @@ import (
 	"paxos/internal/base/exit"
 	"paxos/internal/cluster/diagnose"
 	"paxos/internal/ctl/cli"
+	"paxos/internal/wire/nodeclient"
 	"paxos/paxos"
 )
 
@@ -76,10 +77,7 @@ may read it and an acceptor still has it. It looks up at most the newest 256 slo
 		}
 		return env.WithCluster(cmd, func(ctx context.Context, p *cli.Cluster) (err error) {
 			if l.values {
-				if l.labeler, err = newLabeler(p, l.note); err != nil {
-					return err
-				}
-				defer l.labeler.routes.Close()
+				l.labeler = &labeler{note: l.note, cluster: p}
 			}
 			if l.follow {
 				return l.followAll(ctx, p, args)
@@ -109,7 +107,9 @@ func (l *logsCmd) selectNodes(ctx context.Context, p *cli.Cluster, args []string
 	return list, nil
 }
 
-func (l *logsCmd) query() client.Events { return client.Events{Limit: max(l.limit, 1), Kinds: l.kinds} }
+func (l *logsCmd) query() nodeclient.Events {
+	return nodeclient.Events{Limit: max(l.limit, 1), Kinds: l.kinds}
+}
 
 // isRecentEnough reports whether an event passes --since, by the node's timestamp.
 func (l *logsCmd) isRecentEnough(e client.Event, now time.Time) bool {
@@ -129,7 +129,7 @@ func (l *logsCmd) showPast(ctx context.Context, p *cli.Cluster, args []string) e
 	silent, last := 0, error(nil)
 	now := time.Now()
 	for _, t := range list {
-		log, err := p.Events(ctx, t.Address, l.query())
+		log, err := p.Nodes.Events(ctx, t.Address, l.query())
 		if err != nil {
 			l.noteSilence(p, t.ID, err)
 			silent, last = silent+1, err
@@ -329,7 +329,7 @@ func (l *logsCmd) followNode(ctx context.Context, p *cli.Cluster, id paxos.NodeI
 				query.Since, query.FromStart, query.Limit = last, true, maxEvents
 			}
 			knownStart = start
-			for e, err := range p.Follow(ctx, address.get(), query) {
+			for e, err := range p.Nodes.Follow(ctx, address.get(), query) {
 				if err != nil {
 					break
 				}
@@ -351,7 +351,7 @@ func (l *logsCmd) followNode(ctx context.Context, p *cli.Cluster, id paxos.NodeI
 func newestEvent(ctx context.Context, p *cli.Cluster, id paxos.NodeID, address string) (string, uint64, error) {
 	ctx, cancel := context.WithTimeout(ctx, p.AnswerTimeout())
 	defer cancel()
-	log, err := p.Events(ctx, address, client.Events{Limit: 1})
+	log, err := p.Nodes.Events(ctx, address, nodeclient.Events{Limit: 1})
 	if err == nil && log.Node != id {
 		err = fmt.Errorf("%s answers there", log.Node)
 	}

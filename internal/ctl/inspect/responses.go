@@ -11,6 +11,7 @@ import (
 	"paxos/internal/base/human"
 	"paxos/internal/ctl/cli"
 	"paxos/internal/page/observe"
+	"paxos/internal/wire/nodeclient"
 	"paxos/paxos"
 )
 
@@ -71,11 +72,7 @@ func withValues(ctx context.Context, env *cli.Env, p *cli.Cluster, reports []cli
 	if len(reports) == 0 {
 		return list, nil
 	}
-	labeler, err := newLabeler(p, env.Note)
-	if err != nil {
-		return nil, err
-	}
-	defer labeler.routes.Close()
+	labeler := &labeler{note: env.Note, cluster: p}
 	var slots []paxos.Slot
 	for _, r := range reports {
 		slots = append(slots, r.Slot)
@@ -105,7 +102,7 @@ func appliedEvents(ctx context.Context, env *cli.Env, p *cli.Cluster, id paxos.N
 	if err != nil {
 		return nil
 	}
-	log, err := p.Events(ctx, address, client.Events{Limit: maxResponses, Kinds: []string{"applied"}})
+	log, err := p.Nodes.Events(ctx, address, nodeclient.Events{Limit: maxResponses, Kinds: []string{"applied"}})
 	if err != nil {
 		return nil
 	}

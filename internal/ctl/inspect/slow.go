@@ -70,7 +70,7 @@ func slowRequests(ctx context.Context, env *cli.Env, p *cli.Cluster) ([]client.S
 	answers, errs := make([]client.SlowRequests, len(nodes)), make([]error, len(nodes))
 	var asking sync.WaitGroup
 	for i, n := range nodes {
-		asking.Go(func() { answers[i], errs[i] = p.SlowRequests(ctx, n.Address) })
+		asking.Go(func() { answers[i], errs[i] = p.Nodes.SlowRequests(ctx, n.Address) })
 	}
 	asking.Wait()
 	if len(errs) > 0 && !slices.Contains(errs, nil) {

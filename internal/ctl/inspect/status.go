@@ -199,7 +199,7 @@ leader, and NEEDED of them are a quorum. Exit code 5: no proposer leads, so noth
 		if err != nil {
 			return err
 		}
-		l, err := p.LeaderAmong(ctx, list)
+		l, err := p.Nodes.LeaderAmong(ctx, list)
 		if err != nil && l.Node != "" {
 			hint := "one may be elected any moment; paxosctl status shows more"
 			if l.Answering < l.Needed {

@@ -103,7 +103,7 @@ func clusterVersion(env *cli.Env, cmd *cobra.Command, clusterNamed, raise bool) 
 		if raise {
 			v, err = raiseFully(ctx, p, address)
 		} else {
-			v, err = p.ClusterVersion(ctx, address)
+			v, err = p.Nodes.ClusterVersion(ctx, address)
 		}
 		if err == nil {
 			return v, nil
@@ -118,14 +118,14 @@ func clusterVersion(env *cli.Env, cmd *cobra.Command, clusterNamed, raise bool) 
 // then refuses the next request.
 func raiseFully(ctx context.Context, p *cli.Cluster, address string) (client.ClusterVersion, error) {
 	for {
-		raised, err := p.RaiseVersion(ctx, address)
+		raised, err := p.Nodes.RaiseVersion(ctx, address)
 		if errors.Is(err, client.ErrConflict) {
 			return raised, exit.Errorf(exit.Conflict, "start the nodes that are down, upgrade those of an older "+
 				"release, and repeat the command", "%s", cli.Sentence(err))
 		} else if err != nil {
 			return raised, err
 		}
-		v, err := p.ClusterVersion(ctx, address)
+		v, err := p.Nodes.ClusterVersion(ctx, address)
 		if err != nil || v.Next == 0 && v.Version >= raised.Version {
 			return v, err
 		}

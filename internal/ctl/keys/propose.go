@@ -3,11 +3,8 @@ package keys
 import (
 	"cmp"
 	"context"
-	"encoding/json"
 	"errors"
 	"net/http"
-	"net/http/httptrace"
-	"sync/atomic"
 	"time"
 	"unicode/utf8"
 
@@ -15,8 +12,8 @@ import (
 
 	"paxos/client"
 	"paxos/internal/base/exit"
-	"paxos/internal/base/silence"
 	"paxos/internal/ctl/cli"
+	"paxos/internal/wire/httpcall"
 	"paxos/paxos"
 )
 
@@ -73,8 +70,8 @@ func proposerAddress(ctx context.Context, env *cli.Env, p *cli.Cluster) (string,
 	if err != nil {
 		return "", err
 	}
-	leader, err := p.LeaderAmong(ctx, proposers)
-	if cli.IsCertificateRefused(err) {
+	leader, err := p.Nodes.LeaderAmong(ctx, proposers)
+	if httpcall.IsCertificateRefused(err) {
 		return "", err
 	} else if err != nil {
 		return "", exit.Errorf(exit.Unavailable, "paxosctl explain shows what is missing", "%s", cli.Sentence(err))
@@ -91,33 +88,22 @@ type proposal struct {
 // propose sends one request, without retries. After an error the outcome is unknown, unless a node refused the request
 // or it was never sent.
 func propose(ctx context.Context, p *cli.Cluster, address string, v proposal) (paxos.Placed, error) {
-	body, err := json.Marshal(v)
-	if err != nil {
-		return paxos.Placed{}, err
-	}
-	routes, err := p.NewRoutes()
-	if err != nil {
-		return paxos.Placed{}, err
-	}
-	defer routes.Close()
-	var written atomic.Bool
-	ctx = httptrace.WithClientTrace(ctx, &httptrace.ClientTrace{WroteHeaders: func() { written.Store(true) }})
 	var answer paxos.Proposed
-	err = routes.Call(ctx, address+"/propose", body, &answer)
+	err := p.Nodes.Post(ctx, address, "/propose", v, &answer)
 	if err == nil && len(answer.Placed) == 1 {
 		return answer.Placed[0], nil
 	}
 	err = cmp.Or(err, errors.New("the answer has no slot"))
-	sentence, hint := cli.Describe(err)
+	sentence, hint := cli.Describe(httpcall.Cause(err))
 	code := exit.Unknown
 	if problem, ok := errors.AsType[*client.Problem](err); ok {
 		code = codeOfRefusal(problem)
-	} else if silence.CertRejected(err) {
-		code, sentence, hint = exit.Denied, silence.Describe(address, 0, err).Error(), cli.RefusedCertificateHint
-	} else if !written.Load() && ctx.Err() == nil {
+	} else if httpcall.IsCertificateRefused(err) {
+		code, hint = exit.Denied, cli.RefusedCertificateHint
+	} else if errors.Is(err, client.ErrUnavailable) {
 		code = exit.Unavailable
 	}
-	return paxos.Placed{}, (&exit.Error{Code: code, Hint: hint, Err: errors.New(sentence)}).Because(err)
+	return paxos.Placed{}, (&exit.Error{Code: code, Hint: hint, Err: errors.New(sentence)}).Because(httpcall.Cause(err))
 }
 
 // codeOfRefusal returns the exit code for a proposer's error response. A proxy's 503 leaves the outcome unknown.

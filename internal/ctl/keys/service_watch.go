@@ -16,6 +16,7 @@ import (
 	"paxos/internal/base/human"
 	"paxos/internal/base/sleep"
 	"paxos/internal/ctl/cli"
+	"paxos/internal/wire/httpcall"
 )
 
 // serviceWait is the timeout of one long poll for changes.
@@ -58,7 +59,7 @@ func (w *serviceWatcher) follow(ctx context.Context) error {
 		switch {
 		case ctx.Err() != nil:
 			return nil
-		case cli.IsCertificateRefused(err): // its files may be renewed at any moment
+		case httpcall.IsCertificateRefused(err): // its files may be renewed at any moment
 			sleep.For(ctx, time.Second)
 		case err != nil && !errors.Is(err, client.ErrUnavailable) && !errors.Is(err, client.ErrUnknown):
 			return err

@@ -18,6 +18,7 @@ import (
 	"paxos/internal/cluster/diagnose"
 	"paxos/internal/cluster/membership"
 	"paxos/internal/ctl/cli"
+	"paxos/internal/wire/httpcall"
 	"paxos/paxos"
 )
 
@@ -149,7 +150,7 @@ func (c *memberChange) targets(ids []paxos.NodeID) []diagnose.Target {
 func (c *memberChange) refresh(ctx context.Context) error {
 	callCtx, cancel := context.WithTimeout(ctx, c.cluster.AnswerTimeout())
 	defer cancel()
-	current, err := c.cluster.Membership(callCtx, c.learnerAddress)
+	current, err := c.cluster.Nodes.Membership(callCtx, c.learnerAddress)
 	if err == nil {
 		c.Current = current
 	}
@@ -167,9 +168,9 @@ func (c *memberChange) Membership(ctx context.Context) (client.Membership, error
 
 // Submit implements membership.Cluster.
 func (c *memberChange) Submit(ctx context.Context, step client.MemberChange) (client.Membership, bool, error) {
-	current, err := c.cluster.ChangeMembers(ctx, c.learnerAddress, step)
+	current, err := c.cluster.Nodes.ChangeMembers(ctx, c.learnerAddress, step)
 	mayPass := errors.Is(err, client.ErrUnknown) || errors.Is(err, client.ErrUnavailable) ||
-		cli.IsCertificateRefused(err) // another learner may accept it
+		httpcall.IsCertificateRefused(err) // another learner may accept it
 	return current, mayPass, err
 }
 
@@ -211,7 +212,7 @@ func (c *memberChange) retireAll(ctx context.Context) error {
 			"no proposer would be left that stands for election")
 	}
 	for _, t := range c.targets(c.Retire) {
-		if err := c.cluster.Retire(ctx, t.Address); err != nil {
+		if err := c.cluster.Nodes.Retire(ctx, t.Address); err != nil {
 			return err
 		}
 		c.RecordChange("%s no longer stands for election", t.ID)

@@ -6,8 +6,8 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"paxos/client"
 	"paxos/internal/ctl/cli"
+	"paxos/internal/wire/nodeclient"
 	"paxos/paxos"
 )
 
@@ -35,21 +35,21 @@ recover). An initialised cluster is not changed. "local up" does this itself.`,
 			return err
 		}
 		defer p.Close()
-		initialise := p.Initialise
+		initialise := p.Nodes.Initialise
 		if force {
-			initialise = p.ForceInitialise
+			initialise = p.Nodes.ForceInitialise
 		}
 		result, err := formCluster(ctx, env, p, initialise)
 		if err != nil {
 			return err
 		}
 		env.RecordChange("the cluster %s is initialised", result.Cluster)
-		if result.Progress == "done" {
+		if result.Progress == paxos.InitDone {
 			env.RaiseNewClusterVersion(ctx, p)
 		}
 		return env.Print(result, func(row func(...any)) {
 			row("CLUSTER", "INITIALISED")
-			row(result.Cluster, map[string]string{"done": "now", "already": "before"}[result.Progress])
+			row(result.Cluster, map[bool]string{true: "now", false: "before"}[result.Progress == paxos.InitDone])
 		})
 	}
 	return cmd
@@ -57,7 +57,7 @@ recover). An initialised cluster is not changed. "local up" does this itself.`,
 
 // formCluster asks the acceptors to form the cluster, unless they were started with different lists of acceptors.
 func formCluster(ctx context.Context, env *cli.Env, p *cli.Cluster,
-	initialise func(context.Context, string) (client.Initialised, error)) (result client.Initialised, err error) {
+	initialise nodeclient.FormRequest) (result paxos.Initialised, err error) {
 	var acceptors []string
 	err = env.AwaitNodes(ctx, func() (err error) {
 		if acceptors, err = env.AddressesOf(ctx, p, paxos.AcceptorRole); err == nil && len(acceptors) == 0 {
@@ -74,9 +74,9 @@ func formCluster(ctx context.Context, env *cli.Env, p *cli.Cluster,
 	}
 	result, err = env.FormCluster(ctx, acceptors,
 		"initialisation continues as acceptors answer; paxosctl init shows the result",
-		func(callCtx context.Context, address string) (client.Initialised, error) {
+		func(callCtx context.Context, address string) (paxos.Initialised, error) {
 			result, err := initialise(callCtx, address)
-			if err == nil && result.Progress != "forming" {
+			if err == nil && result.Progress != paxos.InitForming {
 				return result, nil
 			}
 			found, _ := env.AddressesOf(ctx, p, paxos.AcceptorRole) // more may have started meanwhile

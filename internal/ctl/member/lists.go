@@ -33,7 +33,7 @@ func fetchAcceptorLists(ctx context.Context, p *cli.Cluster, addresses []string)
 	answers := make([]client.Health, len(addresses))
 	var wg sync.WaitGroup
 	for i, address := range addresses {
-		wg.Go(func() { answers[i], _ = p.Health(ctx, address) }) // init reports silent acceptors
+		wg.Go(func() { answers[i], _ = p.Nodes.Health(ctx, address) }) // init reports silent acceptors
 	}
 	wg.Wait()
 	l := acceptorLists{byList: map[string][]paxos.NodeID{}}

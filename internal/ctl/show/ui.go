@@ -97,7 +97,7 @@ func followServices(ctx context.Context, env *cli.Env, p *cli.Cluster, current *
 func findService(ctx context.Context, p *cli.Cluster, addresses []string) (service *url.URL, failure error) {
 	for _, address := range addresses {
 		callCtx, cancel := context.WithTimeout(ctx, p.AnswerTimeout())
-		h, err := p.Health(callCtx, address)
+		h, err := p.Nodes.Health(callCtx, address)
 		cancel()
 		switch {
 		case err != nil:

@@ -124,7 +124,7 @@ func (c *Command) connect(ctx context.Context) (*undoRun, error) {
 func (u *undoRun) identify(ctx context.Context) {
 	for i := 0; i < len(u.cluster.Endpoints) && !u.hasAncestors; i++ {
 		callCtx, cancel := context.WithTimeout(ctx, u.cluster.AnswerTimeout())
-		health, _ := u.cluster.Health(callCtx, u.cluster.Endpoints[i])
+		health, _ := u.cluster.Nodes.Health(callCtx, u.cluster.Endpoints[i])
 		if cancel(); !health.Cluster.IsZero() {
 			u.clusterID, u.ancestors, u.hasAncestors = health.Cluster, health.Ancestors, !health.AncestorsPending
 		}

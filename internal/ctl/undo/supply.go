@@ -104,7 +104,7 @@ func (s *supplier) fetchLosses(ctx context.Context, addresses []string) (learner
 	var wg sync.WaitGroup
 	for _, address := range addresses {
 		wg.Go(func() {
-			losses, err := s.cluster.Losses(ctx, address)
+			losses, err := s.cluster.Nodes.Losses(ctx, address)
 			isStuck := errors.Is(err, client.ErrDenied) && s.lacksValue(ctx, address)
 			mu.Lock()
 			defer mu.Unlock()
@@ -122,7 +122,7 @@ func (s *supplier) fetchLosses(ctx context.Context, addresses []string) (learner
 }
 
 func (s *supplier) lacksValue(ctx context.Context, address string) bool {
-	health, _ := s.cluster.Health(ctx, address) // an unhealthy learner also returns its state
+	health, _ := s.cluster.Nodes.Health(ctx, address) // an unhealthy learner also returns its state
 	state, _ := api.DecodeRoleState(health.State)
 	return state.LacksValue
 }
@@ -136,7 +136,7 @@ func (s *supplier) supply(ctx context.Context, l learnerLosses) error {
 			continue
 		}
 		callCtx, cancel := context.WithTimeout(ctx, cmp.Or(s.env.Timeout, WriteTimeout))
-		err := s.cluster.SupplyValue(callCtx, l.address, value)
+		err := s.cluster.Nodes.SupplyValue(callCtx, l.address, value)
 		if cancel(); err != nil && !errors.Is(err, client.ErrNotFound) { // another learner may have been faster
 			return fmt.Errorf("hand the value of %s to the learner at %s: %w", human.Cell(d.key), l.address, err)
 		}

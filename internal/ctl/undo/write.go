@@ -16,6 +16,7 @@ import (
 	"paxos/internal/base/sleep"
 	"paxos/internal/ctl/cli"
 	"paxos/internal/kv"
+	"paxos/internal/wire/httpcall"
 	"paxos/paxos"
 )
 
@@ -291,7 +292,7 @@ func (p *plan) stopError(ctx context.Context, err error) error {
 	}
 	code, hint := cli.ExitCode(err), repeatHint+"; paxosctl explain shows what is wrong"
 	switch {
-	case cli.IsCertificateRefused(err):
+	case httpcall.IsCertificateRefused(err):
 		hint = "once the nodes trust your certificate, " + repeatHint
 	case errors.Is(err, client.ErrDenied):
 		hint = "once you may write all the keys, " + repeatHint

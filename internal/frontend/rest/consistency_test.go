@@ -14,6 +14,7 @@ import (
 
 	"paxos/client"
 	"paxos/internal/kv"
+	"paxos/internal/wire/nodeclient"
 	"paxos/paxos"
 	"paxos/test/support/testutil"
 )
@@ -63,7 +64,8 @@ func TestTheGoClientTakesASnapshot(t *testing.T) {
 	for i := range 20 {
 		key := fmt.Sprint("k", i)
 		w.put(t, key, strings.Repeat("x", 100_000))
-		s, err := c.Snapshot(t.Context(), w.learner.address)
+		s, err := client.NodeClientOf(c).Snapshot(t.Context(), w.learner.address,
+			nodeclient.SnapshotOptions{})
 		testutil.Must(t, err)
 		var state bytes.Buffer
 		n, err := s.WriteTo(&state)

@@ -165,10 +165,11 @@ func (s *Server) testimonyOf(ctx context.Context, id paxos.NodeID, q witnessQues
 		answer, _ := s.testify(ctx, q) // zero after an error
 		return answer
 	}
+	witness := NodeClient(s.links.Hub, certs.Node{Role: paxos.AcceptorRole, ID: id})
+	defer witness.Close()
 	for _, address := range s.links.Hub.Addresses(id) {
 		var answer acceptor.Testimony
-		witness := certs.Node{Role: paxos.AcceptorRole, ID: id}
-		if askNode(ctx, s.links.Hub, witness, address+"/witness", q, &answer) == nil {
+		if witness.Post(ctx, address, "/witness", q, &answer) == nil {
 			return answer
 		}
 	}

@@ -1,11 +1,7 @@
 package routes
 
 import (
-	"bytes"
 	"context"
-	"encoding/json"
-	"fmt"
-	"io"
 	"net/http"
 	"sync"
 
@@ -13,33 +9,14 @@ import (
 	"paxos/internal/node/httpio"
 	"paxos/internal/node/transport"
 	"paxos/internal/security/certs"
+	"paxos/internal/wire/nodeclient"
 	"paxos/paxos"
 )
 
-// askNode asks another node of this cluster, and decodes the JSON of its answer. target is host:port/path. It posts
-// question as JSON, or sends a GET if question is nil.
-func askNode(ctx context.Context, hub *transport.Hub, n certs.Node, target string, question, into any) error {
-	method, body := http.MethodGet, []byte(nil)
-	if question != nil {
-		method = http.MethodPost
-		body, _ = json.Marshal(question) // the questions of nodes always encode
-	}
-	request, err := http.NewRequestWithContext(ctx, method, "http://"+target, bytes.NewReader(body))
-	if err != nil {
-		return err
-	}
-	hub.Dialer.SetCluster(request.Header)
-	client := http.Client{Transport: &http.Transport{DisableKeepAlives: true, DialContext: hub.Dialer.To(n)}}
-	defer client.CloseIdleConnections() // also ends a dial, which net/http lets outlive its request
-	response, err := client.Do(request)
-	if err != nil {
-		return err
-	}
-	defer func() { _ = response.Body.Close() }()
-	if response.StatusCode != http.StatusOK {
-		return fmt.Errorf("it answered %s", response.Status)
-	}
-	return json.NewDecoder(io.LimitReader(response.Body, httpio.MessageBytes)).Decode(into)
+// NodeClient returns a client with which a node calls the node n of its cluster. The caller must close it.
+func NodeClient(hub *transport.Hub, n certs.Node) *nodeclient.Client {
+	bound := hub.Dialer.Bind(&http.Transport{DisableKeepAlives: true, DialContext: hub.Dialer.To(n)})
+	return &nodeclient.Client{HTTP: &http.Client{Transport: bound}, MaxBytes: httpio.MessageBytes}
 }
 
 // Healths returns the health of nodes of a role, in their order: nil for a node that does not answer in time.
@@ -62,9 +39,11 @@ func getFromAll[T any](ctx context.Context, hub *transport.Hub, role paxos.RoleN
 	var asking sync.WaitGroup
 	for i, id := range ids {
 		asking.Go(func() {
+			c := NodeClient(hub, certs.Node{Role: role, ID: id})
+			defer c.Close()
 			for _, address := range hub.Addresses(id) {
 				answer := new(T)
-				if askNode(ctx, hub, certs.Node{Role: role, ID: id}, address+path, nil, answer) == nil {
+				if c.Get(ctx, address, path, answer) == nil {
 					answers[i] = answer
 					return
 				}

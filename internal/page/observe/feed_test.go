@@ -13,6 +13,7 @@ import (
 
 	"paxos/client"
 	"paxos/internal/cluster/diagnose"
+	"paxos/internal/wire/nodeclient"
 	"paxos/paxos"
 	"paxos/test/support/testutil"
 )
@@ -53,7 +54,8 @@ func (n *fakeNode) requestsDuring(d time.Duration) (requests int) {
 func newFeed() (*Feed, *fakeNode) {
 	n := &fakeNode{start: "first"}
 	targets := []diagnose.Target{{ID: "acceptor1", Role: paxos.AcceptorRole, Address: "node:1"}}
-	return NewFeed(&Source{Targets: func() []diagnose.Target { return targets }, HTTP: &http.Client{Transport: n},
+	return NewFeed(&Source{Targets: func() []diagnose.Target { return targets },
+		Nodes:      &nodeclient.Client{HTTP: &http.Client{Transport: n}},
 		Deployment: func() any { return "here" }}), n
 }
 

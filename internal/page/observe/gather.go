@@ -10,10 +10,10 @@ import (
 	"sync"
 	"time"
 
-	"paxos/client"
 	"paxos/client/api"
 	"paxos/internal/base/sleep"
 	"paxos/internal/cluster/diagnose"
+	"paxos/internal/wire/nodeclient"
 	"paxos/paxos"
 )
 
@@ -50,7 +50,7 @@ type watchedNode struct {
 
 // collect publishes a change after each round, until ctx ends.
 func collect(ctx context.Context, source *Source, publish func(context.Context, Update)) {
-	defer source.HTTP.CloseIdleConnections()
+	defer source.Nodes.Close()
 	g := &collector{Source: source, nodes: map[paxos.NodeID]*watchedNode{}}
 	var running sync.WaitGroup
 	defer running.Wait()
@@ -133,7 +133,7 @@ func (g *collector) poll(ctx context.Context, t diagnose.Target, w *watchedNode)
 }
 
 // NodeOf returns the state in a node's /view-logs.
-func NodeOf(t diagnose.Target, log client.Log) Node {
+func NodeOf(t diagnose.Target, log nodeclient.Log) Node {
 	state, _ := api.DecodeRoleState(log.State) // fields that cannot be decoded stay zero
 	return nodeOf(t, state, Timing{})
 }

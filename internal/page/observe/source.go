@@ -5,26 +5,22 @@ import (
 	"context"
 	"encoding/json"
 	"fmt"
-	"io"
 	"net/http"
 	"slices"
 	"sync"
 	"time"
 
-	"paxos/client"
 	"paxos/client/api"
-	"paxos/internal/base/silence"
 	"paxos/internal/cluster/diagnose"
+	"paxos/internal/wire/httpcall"
+	"paxos/internal/wire/nodeclient"
 	"paxos/paxos"
 )
-
-// maxAnswerBytes limits the size of a node's answer.
-const maxAnswerBytes = 4 << 20
 
 // Source says which nodes there are, and how to reach them.
 type Source struct {
 	Targets  func() []diagnose.Target
-	HTTP     *http.Client
+	Nodes    *nodeclient.Client
 	Platform diagnose.Platform
 	// Deployment describes the platform and the active faults. The feed sends the result whenever its JSON changes.
 	Deployment func() any
@@ -41,20 +37,8 @@ func (s *Source) Get(ctx context.Context, t diagnose.Target, path string) ([]byt
 	}
 	ctx, cancel := context.WithTimeout(ctx, diagnose.AnswerTimeout)
 	defer cancel()
-	request, err := http.NewRequestWithContext(ctx, http.MethodGet, "http://"+t.Address+path, nil)
-	if err != nil {
-		return nil, err
-	}
-	begun := time.Now()
-	response, err := s.HTTP.Do(request)
-	if err != nil {
-		return nil, silence.Describe(t.Address, time.Since(begun), err)
-	}
-	defer func() { _ = response.Body.Close() }()
-	if response.StatusCode != http.StatusOK {
-		return nil, fmt.Errorf("%s answered with status %d", t.ID, response.StatusCode)
-	}
-	return io.ReadAll(io.LimitReader(response.Body, maxAnswerBytes))
+	body, err := s.Nodes.Fetch(ctx, t.Address, httpcall.Request{Method: http.MethodGet, Path: path})
+	return body, httpcall.Cause(err)
 }
 
 func (s *Source) getJSON(ctx context.Context, t diagnose.Target, path string, into any) error {
@@ -119,7 +103,7 @@ func (s *Source) Labels(ctx context.Context, from paxos.Slot, limit int) []Label
 // SlotEvents returns the events about one slot that the nodes still keep, in the order of their clocks.
 func (s *Source) SlotEvents(ctx context.Context, slot paxos.Slot) []api.Event {
 	events := []api.Event{}
-	for _, log := range askAll[client.Log](ctx, s, fmt.Sprintf("/view-logs?slot=%d&limit=40", slot),
+	for _, log := range askAll[nodeclient.Log](ctx, s, fmt.Sprintf("/view-logs?slot=%d&limit=40", slot),
 		paxos.ProposerRole, paxos.AcceptorRole, paxos.LearnerRole, paxos.ClientRole) {
 		if log.Role == paxos.ProposerRole {
 			events = append(events, s.findPropose(ctx, log)...)
@@ -132,13 +116,13 @@ func (s *Source) SlotEvents(ctx context.Context, slot paxos.Slot) []api.Event {
 
 // findPropose returns the event "propose" that directly precedes the first event of log, if that first event is a
 // leader's "accept". The event names no slot, so the query for the slot's events has missed it.
-func (s *Source) findPropose(ctx context.Context, log *client.Log) []api.Event {
+func (s *Source) findPropose(ctx context.Context, log *nodeclient.Log) []api.Event {
 	targets := s.Targets()
 	at := slices.IndexFunc(targets, func(t diagnose.Target) bool { return t.ID == log.Node })
 	if at < 0 || len(log.Events) == 0 || log.Events[0].Kind != "accept" || log.Events[0].Number < 2 {
 		return nil
 	}
-	var before client.Log
+	var before nodeclient.Log
 	path := fmt.Sprintf("/view-logs?since=%d&limit=1", log.Events[0].Number-2)
 	if s.getJSON(ctx, targets[at], path, &before) != nil {
 		return nil

@@ -7,6 +7,7 @@ import (
 	"sync"
 	"time"
 
+	"paxos/client"
 	"paxos/paxos"
 )
 
@@ -53,7 +54,7 @@ func (p *playback) hold(ids ...paxos.NodeID) {
 		if p.err != nil {
 			return
 		}
-		c, address := p.client(id), p.address(id)
+		c, address := client.NodeClientOf(p.client(id)), p.address(id)
 		p.holds.send[id] = func(ctx context.Context, length time.Duration) error {
 			ctx, cancel := context.WithTimeout(ctx, faultTTL)
 			defer cancel()

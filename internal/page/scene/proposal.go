@@ -26,13 +26,13 @@ func openProposal(ctx context.Context, faults *local.Faults, to paxos.NodeID, va
 	if err != nil {
 		return nil, err
 	}
-	operator, err := cluster.NewHTTPClient()
+	operator, err := cluster.NodeClient()
 	if err != nil {
 		return nil, err
 	}
 	node, _ := cluster.Node(to) // without an address the request fails
 	scheme := "http://"
-	if _, isSecure := cluster.TLS(); isSecure {
+	if operator.IsSecure {
 		scheme = "https://"
 	}
 	body, _ := json.Marshal(map[string]string{"value": value}) // strings always encode
@@ -47,7 +47,7 @@ func openProposal(ctx context.Context, faults *local.Faults, to paxos.NodeID, va
 	}
 	ctx, cancel := context.WithTimeout(ctx, stepTimeout)
 	go func() { // the scene reads the outcome from the nodes' events
-		if response, err := operator.Transport.RoundTrip(request.WithContext(ctx)); err == nil {
+		if response, err := operator.HTTP.Transport.RoundTrip(request.WithContext(ctx)); err == nil {
 			_ = response.Body.Close()
 		}
 	}()

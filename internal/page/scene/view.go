@@ -12,6 +12,7 @@ import (
 	"paxos/internal/cluster/diagnose"
 	"paxos/internal/cluster/local"
 	"paxos/internal/page/observe"
+	"paxos/internal/wire/nodeclient"
 	"paxos/paxos"
 )
 
@@ -82,7 +83,7 @@ func (p *playback) refreshHealth() {
 	if len(targets) == 0 {
 		return
 	}
-	c := p.client(targets[0].ID)
+	c := client.NodeClientOf(p.client(targets[0].ID))
 	ctx, cancel := context.WithTimeout(p.ctx, diagnose.AnswerTimeout)
 	defer cancel()
 	p.status = diagnose.Examine(targets, func(t diagnose.Target) diagnose.NodeStatus {
@@ -156,31 +157,31 @@ func (p *playback) resetEvents() {
 	for id, at := range p.cursors { // a node that does not answer still has its log
 		p.statesAtReset[id] = observe.Node{Next: at.next}
 	}
-	for _, log := range p.fetch(func(cursor) client.Events { return client.Events{Limit: 1} }) {
+	for _, log := range p.fetch(func(cursor) nodeclient.Events { return nodeclient.Events{Limit: 1} }) {
 		p.statesAtReset[log.Node] = stateIn(log)
 	}
 	p.seen, p.shown = nil, nil
 }
 
-func stateIn(log client.Log) observe.Node {
+func stateIn(log nodeclient.Log) observe.Node {
 	return observe.NodeOf(diagnose.Target{ID: log.Node, Role: log.Role}, log)
 }
 
 // collectEvents adds the new events of all nodes to p.seen.
 func (p *playback) collectEvents() {
-	p.fetch(func(at cursor) client.Events {
-		return client.Events{Since: uint64(at.last), FromStart: true, Limit: 10000}
+	p.fetch(func(at cursor) nodeclient.Events {
+		return nodeclient.Events{Since: uint64(at.last), FromStart: true, Limit: 10000}
 	})
 }
 
 // fetch adds events to p.seen, and returns the answer of each node: the zero Log if there is none.
-func (p *playback) fetch(selectEvents func(cursor) client.Events) []client.Log {
+func (p *playback) fetch(selectEvents func(cursor) nodeclient.Events) []nodeclient.Log {
 	if p.err != nil {
 		return nil
 	}
 	ctx, cancel := context.WithTimeout(p.ctx, diagnose.AnswerTimeout)
 	defer cancel()
-	c, logs := p.client(p.services[0]), make([]client.Log, len(p.status.Nodes))
+	c, logs := client.NodeClientOf(p.client(p.services[0])), make([]nodeclient.Log, len(p.status.Nodes))
 	var asking sync.WaitGroup
 	for i, n := range p.status.Nodes {
 		if p.isDown(n.ID) {
