@@ -151,7 +151,7 @@ part_packaging() {
   tests -C packaging .
 }
 
-part bench 450 test/bench docs/design/performance.md docs/figures/bench go.mod
+part bench 450 test/bench test/support/tool docs/design/performance.md docs/figures/bench go.mod
 part_bench() {
   local own='./load ./peers/members ./report ./run ./system ./wire' # the others need the peers' libraries
   lint_new test/bench test/bench $full

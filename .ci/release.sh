@@ -19,9 +19,6 @@ need_buckets() { need_forge weed:seaweedfs=4.18; }
 
 need_helm() { need_forge helm:kubernetes-helm=4.2.0; }
 
-# figures FLAG NAME prints the arguments with which a tool records its counts for testing.md, if CI_FIGURES is set.
-figures() { [[ ! ${CI_FIGURES-} ]] || echo "$1 docs/figures/$2.json"; }
-
 # The first lane computes.
 
 part format
@@ -59,7 +56,7 @@ part_scripts() {
 part searches
 part_searches() {
   builds ./test/cmd/{sim,crash,model}
-  step go run ./test/cmd/sim -seed "$((PAXOS_SEED % 1000000000 + 1))" -seeds 5000 $(figures -last simulation-short)
+  step go run ./test/cmd/sim -seed "$((PAXOS_SEED % 1000000000 + 1))" -seeds 5000
   step go run ./test/cmd/crash
   step go run ./test/cmd/model -short -least 5000000
   step go run ./test/cmd/model -members -short
@@ -220,14 +217,14 @@ further mutants
 part_mutants() {
   reads '*.go' '*/testdata/*' test/mutants go.mod go.sum # a mutant may name a test of any package
   [[ ! $list ]] || { [[ $noting ]] || go run ./test/cmd/mutants -list; return; }
-  go run ./test/cmd/mutants -seeds 2400 -for 20m $(figures -sums mutants)
+  go run ./test/cmd/mutants -seeds 2400 -for 20m
 }
 
 further fuzz
 part_fuzz() {
   reads scripts/fuzz.sh
   [[ ! $noting ]] || note_tests $(git grep -l '^func Fuzz' -- '*_test.go' | sed 's#^#./#; s#/[^/]*$##' | sort -u)
-  step scripts/fuzz.sh 30s $(figures -sums fuzzing)
+  step scripts/fuzz.sh 30s
 }
 
 further disasters

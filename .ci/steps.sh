@@ -169,8 +169,8 @@ real='\./(internal/(ctl|service|disk/backups)|test/(integration|release|replica|
 # These packages have parts of their own.
 apart='\./test/(scripts|browser)'
 
-# The quick tests of these packages read the whole tree, or a page that records the gate's results.
-readers='\./(test/(style|docs)|internal/base/figures)'
+# The quick tests of these packages read the whole tree.
+readers='\./test/(style|docs)'
 
 # reads_pages names the files outside their packages that the tests of the product's packages compare with the code.
 reads_pages() { reads docs/reference docs/operate/monitoring.md k8s/{base,components/monitoring} packaging/linux; }

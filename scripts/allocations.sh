@@ -2,22 +2,16 @@
 # Counts what a command allocates in each package, using the benchmarks.
 set -euo pipefail
 cd "$(dirname "$0")/.."
-usage="usage: scripts/allocations.sh [-last FILE]
+usage="usage: scripts/allocations.sh
 
 Runs the benchmarks of the hot path and prints how often each allocates, and how
-many bytes. With -last, replaces the contents of a file of figures with the
-results, for example docs/figures/allocations.json.
+many bytes.
 
 Exit code 0: done; 1: a benchmark failed or reported nothing; 2: wrong usage."
-last=''
 case ${1-} in
   --help | -h)
     echo "$usage"
     exit 0
-    ;;
-  -last)
-    last=${2-}
-    [[ -n $last && $# == 2 ]] || { echo "-last needs one file" >&2; exit 2; }
     ;;
   *) (($# == 0)) || { echo "$usage" >&2; exit 2; } ;;
 esac
@@ -32,8 +26,6 @@ paths=(
   "./internal/kv BenchmarkApplyOfAPut/keys=200000 the store: a put among 200,000 keys"
 )
 
-[[ -z $last ]] || commit=$(go run ./test/cmd/figures commit)
-begun=$SECONDS counts=()
 for path in "${paths[@]}"; do
   read -r package benchmark what <<<"$path"
   # Each part of the name between slashes is a pattern of its own.
@@ -42,8 +34,4 @@ for path in "${paths[@]}"; do
   read -r bytes allocations < <(awk -v name="$benchmark" '{ sub(/-[0-9]+$/, "", $1) } $1 == name { for (i = 2; i <= NF; i++) { if ($i == "B/op") b = $(i - 1); if ($i == "allocs/op") a = $(i - 1) } print b, a }' <<<"$said") ||
     { echo "$benchmark of $package did not report its allocations:"; echo "$said"; exit 1; } >&2
   printf '%6s allocations %8s bytes  %s\n' "$allocations" "$bytes" "$what"
-  counts+=("$what: allocations=$allocations" "$what: bytes=$bytes")
 done
-if [[ -n $last ]]; then
-  go run ./test/cmd/figures add -last -test allocations -sums "$last" -commit "$commit" -command "scripts/allocations.sh" -seconds "$((SECONDS - begun))" "${counts[@]}"
-fi

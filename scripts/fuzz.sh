@@ -3,37 +3,21 @@
 # go test -fuzz also follows the libraries, and is slower.
 set -euo pipefail
 cd "$(dirname "$0")/.."
-usage="usage: scripts/fuzz.sh [TIME] [-sums FILE]
+usage="usage: scripts/fuzz.sh [TIME]
 
 Runs each fuzz target for TIME, for example 30s or 2m, or 1000x for a count
-(default: 10s), and prints the number of executions. With -sums, adds them
-to a file of sums, for example docs/figures/fuzzing.json.
+(default: 10s), and prints the number of executions.
 
-Exit code 0: no target failed; 1: a target failed (the others still run, and
-nothing is added); 2: wrong usage."
-time='' sums=''
-while (($# > 0)); do
-  case $1 in
-    --help | -h)
-      echo "$usage"
-      exit 0
-      ;;
-    -sums)
-      [[ -n ${2-} ]] || { echo "-sums needs a file" >&2; exit 2; }
-      sums=$2
-      shift
-      ;;
-    *)
-      if [[ -n $time ]] || ! [[ $1 =~ ^[0-9]+(s|m|h|x)$ ]]; then
-        echo "$usage" >&2
-        exit 2
-      fi
-      time=$1
-      ;;
-  esac
-  shift
-done
-time=${time:-10s}
+Exit code 0: no target failed; 1: a target failed (the others still run);
+2: wrong usage."
+time=${1-10s}
+if [[ $time == --help || $time == -h ]]; then
+  echo "$usage"
+  exit 0
+elif (($# > 1)) || ! [[ $time =~ ^[0-9]+(s|m|h|x)$ ]]; then
+  echo "$usage" >&2
+  exit 2
+fi
 module=$(go list -m)
 log=$(mktemp)
 trap 'rm -f "$log"' EXIT
@@ -58,9 +42,7 @@ over() {
   grep -q 'context deadline exceeded' "$log" && ! grep -qE 'Failing input written|panic:|fuzzing process' "$log"
 }
 
-# Of the tree that is fuzzed, and not of the one that is there when it is over.
-[[ -z $sums ]] || commit=$(go run ./test/cmd/figures commit)
-begun=$SECONDS total=0 counts=() failed=()
+begun=$SECONDS total=0 passed=0 failed=()
 while read -r package target <&3; do
   echo "== $package $target"
   if ! fuzz "$package" "$target" 2>&1 | tee "$log" && ! over; then
@@ -77,15 +59,11 @@ while read -r package target <&3; do
     continue
   fi
   total=$((total + executions))
-  counts+=("executions of $target=$executions")
+  passed=$((passed + 1))
 done 3< <(targets)
-((${#counts[@]} + ${#failed[@]} > 0)) || { echo "there is no fuzz target" >&2; exit 1; }
-seconds=$((SECONDS - begun))
-echo "$total executions of ${#counts[@]} targets in $seconds s"
+((passed + ${#failed[@]} > 0)) || { echo "there is no fuzz target" >&2; exit 1; }
+echo "$total executions of $passed targets in $((SECONDS - begun)) s"
 if ((${#failed[@]} > 0)); then
-  echo "${#failed[@]} more failed: ${failed[*]}${sums:+; nothing is added to $sums}" >&2
+  echo "${#failed[@]} more failed: ${failed[*]}" >&2
   exit 1
-fi
-if [[ -n $sums ]]; then
-  go run ./test/cmd/figures add -test fuzzing -sums "$sums" -commit "$commit" -command "scripts/fuzz.sh $time" -seconds "$seconds" "executions=$total" "${counts[@]}"
 fi

@@ -156,8 +156,7 @@ func (c *Counts) AllFaults() (n int64) {
 	return n
 }
 
-// Named returns the counts by their labels, as test/cmd/sim prints them. The files in docs/figures add up the counts of
-// many runs by these labels, so a label must not change.
+// Named returns the counts by their labels, as test/cmd/sim prints them.
 func (s *Sums) Named() map[string]int64 {
 	named := map[string]int64{
 		"seeds":                    s.Seeds,

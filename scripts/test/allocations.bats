@@ -20,35 +20,25 @@ GO
       echo "Benchmark$name-2 20000 51.5 ns/op 1.00 x/op 320 B/op 7 allocs/op"
     done
   } >"$SAYS"
-  file=$BATS_TEST_TMPDIR/allocations.json
 }
 
-@test "each room's benchmark is read, and the last run alone is kept" {
+@test "each package's benchmark is read" {
   run "$SCRIPTS/allocations.sh"
-  [[ $status == 0 && ! -e $file ]] || { echo "$output"; return 1; }
+  [[ $status == 0 ]] || { echo "$output"; return 1; }
   [[ $(grep -c '^     7 allocations      320 bytes  ' <<<"$output") == 6 ]]
-  for _ in 1 2; do
-    run "$SCRIPTS/allocations.sh" -last "$file"
-    [[ $status == 0 ]]
-  done
-  [[ $(jq -r '.legs | length' "$file") == 1 ]]
-  [[ $(jq -r '.legs[0].sums["a proposer: a slot of 64 commands: bytes"], .legs[0].command' "$file" | tr '\n' ' ') == '320 scripts/allocations.sh ' ]]
 }
 
-@test "a benchmark that fails or says nothing is an error, and nothing is kept" {
-  FAILS=1 run "$SCRIPTS/allocations.sh" -last "$file"
-  [[ $status == 1 && $output == *'--- FAIL: ./internal/frontend/rest'* && ! -e $file ]]
+@test "a benchmark that fails or says nothing is an error" {
+  FAILS=1 run "$SCRIPTS/allocations.sh"
+  [[ $status == 1 && $output == *'--- FAIL: ./internal/frontend/rest'* ]]
   echo PASS >"$SAYS"
-  run "$SCRIPTS/allocations.sh" -last "$file"
-  [[ $status == 1 && $output == *'BenchmarkPutAndGetOverHTTP/put of ./internal/frontend/rest did not report'* && ! -e $file ]]
+  run "$SCRIPTS/allocations.sh"
+  [[ $status == 1 && $output == *'BenchmarkPutAndGetOverHTTP/put of ./internal/frontend/rest did not report'* ]]
 }
 
 @test "wrong usage is 2, and help is 0" {
-  for args in -last '-last a b' x; do
-    # shellcheck disable=SC2086 # words
-    run "$SCRIPTS/allocations.sh" $args
-    [[ $status == 2 ]]
-  done
+  run "$SCRIPTS/allocations.sh" x
+  [[ $status == 2 ]]
   run "$SCRIPTS/allocations.sh" --help
   [[ $status == 0 && $output == usage:* ]]
 }

@@ -9,10 +9,6 @@ setup() {
   mkdir "$BATS_TEST_TMPDIR/bin"
   cat >"$BATS_TEST_TMPDIR/bin/go" <<'GO'
 #!/bin/sh
-if [ "$*" = 'run ./test/cmd/figures commit' ]; then
-  [ -e "$STATE" ] || echo abc1234 # before anything was run
-  exit
-fi
 [ "$1" = test ] || exec "$REAL_GO" "$@"
 echo "$(basename "$PWD") $*" >>"$STATE"
 cat "$SAYS"
@@ -24,36 +20,30 @@ GO
     'fuzz: elapsed: 3s, execs: 100 (33/sec), new interesting: 1 (total: 10)' \
     'fuzz: elapsed: 5s, execs: 250 (50/sec), new interesting: 1 (total: 10)' PASS >"$SAYS"
   echo 0 >"$SAYS.code"
-  sums=$BATS_TEST_TMPDIR/fuzzing.json
   n=$(grep -rh --include='*_test.go' '^func Fuzz' "$SCRIPTS/.." | wc -l)
 }
 
 @test "every target is run, and its last count is added" {
-  run "$SCRIPTS/fuzz.sh" 5s -sums "$sums"
+  run "$SCRIPTS/fuzz.sh" 5s
   [[ $status == 0 ]] || { echo "$output"; return 1; }
   [[ $(wc -l <"$STATE") == "$n" ]]
   [[ $output == *"$((250 * n)) executions of $n targets"* ]]
   grep -q -- '-test.fuzz ^FuzzSegments\$ -test.fuzztime 5s' "$STATE"
-  [[ $(jq -r '.legs[0].commit' "$sums") == abc1234 ]]
-  [[ $(jq -r '.legs[0].sums["executions"], .legs[0].sums["executions of FuzzSegments"], .legs[0].command' "$sums" | tr '\n' ' ') == "$((250 * n)) 250 scripts/fuzz.sh 5s " ]]
-  run "$SCRIPTS/fuzz.sh" -sums "$sums" 100x
-  [[ $status == 0 && $(jq -r '.legs | length' "$sums") == 2 ]]
 }
 
-@test "without -sums it counts and keeps nothing" {
+@test "without a time each target runs for 10 s" {
   run "$SCRIPTS/fuzz.sh"
   [[ $status == 0 && $output == *"executions of $n targets"* ]]
   grep -q -- '-test.fuzztime 10s' "$STATE"
-  [[ ! -e $sums ]]
 }
 
-@test "a target that fails is named, the others are run, and nothing is added" {
+@test "a target that fails is named, and the others are run" {
   FAILS=FuzzSegments
   echo 'Failing input written to testdata/fuzz/FuzzX/1, context deadline exceeded' >>"$SAYS"
   echo 1 >"$SAYS.code"
-  run "$SCRIPTS/fuzz.sh" 5s -sums "$sums"
-  [[ $status == 1 && $output == *'FuzzSegments failed: its executions are not counted'* && ! -e $sums ]]
-  [[ $output == *"$((250 * (n - 1))) executions of $((n - 1)) targets"* && $output == *'1 more failed: FuzzSegments; nothing is added'* ]]
+  run "$SCRIPTS/fuzz.sh" 5s
+  [[ $status == 1 && $output == *'FuzzSegments failed: its executions are not counted'* ]]
+  [[ $output == *"$((250 * (n - 1))) executions of $((n - 1)) targets"* && $output == *'1 more failed: FuzzSegments'* ]]
   [[ $(wc -l <"$STATE") == "$n" ]]
 }
 
@@ -72,13 +62,13 @@ GO
 
 @test "a go that counts nothing is not believed" {
   echo PASS >"$SAYS"
-  run "$SCRIPTS/fuzz.sh" 5s -sums "$sums"
-  [[ $status == 1 && $output == *'did not report the number'* && ! -e $sums ]]
+  run "$SCRIPTS/fuzz.sh" 5s
+  [[ $status == 1 && $output == *'did not report the number'* ]]
 }
 
 @test "wrong usage is exit code 2" {
   local args
-  for args in 5 '5s 6s' -sums '-x 5s'; do
+  for args in 5 '5s 6s' '-x 5s'; do
     # shellcheck disable=SC2086 # words
     run "$SCRIPTS/fuzz.sh" $args
     [[ $status == 2 && ! -e $STATE ]] || { echo "$args: $output"; return 1; }

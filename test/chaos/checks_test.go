@@ -271,15 +271,14 @@ func TestDataRaceInALogIsAFailure(t *testing.T) {
 
 func TestMainReportsUsageErrors(t *testing.T) {
 	for args, want := range map[string]string{
-		"-faults flood":        `there is no "flood"; there are kill,pause`,
-		"-operations 0":        "-operations 0: at least 1",
-		"-faults loss":         "loss needs -machines",
-		"-machines -members":   "-members needs single nodes",
-		"-for 2h":              "an hour at most",
-		"-phase 1s":            "-phase 1s: 2s to 1m",
-		"now":                  "there are only flags",
-		"-unknown":             "not defined: -unknown",
-		"-sums checks_test.go": "is not a file of sums",
+		"-faults flood":      `there is no "flood"; there are kill,pause`,
+		"-operations 0":      "-operations 0: at least 1",
+		"-faults loss":       "loss needs -machines",
+		"-machines -members": "-members needs single nodes",
+		"-for 2h":            "an hour at most",
+		"-phase 1s":          "-phase 1s: 2s to 1m",
+		"now":                "there are only flags",
+		"-unknown":           "not defined: -unknown",
 	} {
 		var out, err bytes.Buffer
 		if code := Main(strings.Fields(args), &out, &err); code != 2 || !strings.Contains(err.String(), want) ||

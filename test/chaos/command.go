@@ -18,8 +18,8 @@ import (
 	"syscall"
 	"time"
 
-	"paxos/internal/base/figures"
 	"paxos/test/support/harness"
+	"paxos/test/support/tool"
 )
 
 const usage = `usage: chaos [flags]
@@ -29,8 +29,7 @@ processes, network, disks, power. Checks what users were told (linearizability)
 and what nodes wrote and said (the protocol's invariants).
 
   go run ./test/cmd/chaos                                      60,000 operations, all faults
-  go run ./test/cmd/chaos -operations 1000000 -sums docs/figures/chaos.json
-                                                          a long run: a fresh cluster every 60,000
+  go run ./test/cmd/chaos -operations 1000000                  a long run: a fresh cluster every 60,000
   go run ./test/cmd/chaos -members                             the members change meanwhile
   go run ./test/cmd/chaos -machines                            three machines, which also lose their volumes
                                                           (loss) and get old copies back (rollback)
@@ -56,15 +55,13 @@ const perCluster = 60_000
 // perClusterWithMistakes is perCluster for a run with -mistakes, whose users are slower.
 const perClusterWithMistakes = 30_000
 
-// command holds the flags and the state of one invocation. A long run consists of many invocations ("legs"), which add
-// their counts to the file of -sums.
+// command holds the flags and the state of one invocation.
 type command struct {
 	operations int
 	length     time.Duration
 	seed       uint64
 	faults     string
 	out        string
-	totalsFile string
 	phase      time.Duration
 	secure     bool
 	members    bool
@@ -77,19 +74,19 @@ type command struct {
 	began  time.Time
 	byTime bool // the run ends after length, however many operations it has
 	// kinds lists the kinds of faults to inject, from -faults.
-	kinds   []string
-	skipped []string // kinds of faults that this host does not support
+	kinds []string
 }
 
 // Main runs the command chaos, and returns the exit code.
 func Main(args []string, stdout, stderr io.Writer) int {
 	c := command{stderr: stderr, began: time.Now()}
-	figures.Commit() // record the commit now, not when the run ends
 	flags := flag.NewFlagSet("chaos", flag.ContinueOnError)
 	flags.SetOutput(stderr)
 	flags.IntVar(&c.operations, "operations", perCluster, "how many operations to have checked")
-	flags.DurationVar(&c.length, "for", 0, "end this long after the beginning, or soon after (up to 1h); fewer operations than -operations are exit code 1 then, and still kept with -sums; 0: no limit")
-	flags.Uint64Var(&c.seed, "seed", 0, "from which users and faults are drawn; of processes no seed gives the same run twice (default: with -sums the one after the last, else drawn)")
+	flags.DurationVar(&c.length, "for", 0, "end this long after the beginning, or soon after (up to 1h); "+
+		"fewer operations than -operations are exit code 1 then; 0: no limit")
+	flags.Uint64Var(&c.seed, "seed", 0,
+		"from which users and faults are drawn; of processes no seed gives the same run twice (default: drawn)")
 	flags.StringVar(&c.faults, "faults", strings.Join(Faults, ","), "the kinds of faults, with commas between")
 	flags.StringVar(&c.out, "out", "", "directory for what a failure leaves: histories as HTML, logs, traces (default: a new one in /var/tmp)")
 	flags.DurationVar(&c.phase, "phase", 8*time.Second, "length of one phase of faults, 2s to 1m")
@@ -101,8 +98,7 @@ func Main(args []string, stdout, stderr io.Writer) int {
 	flags.BoolVar(&c.packs, "packs", false, "the values move to disk at a random moment; adds the fault damage; "+
 		"with -for and without -operations it runs for that long")
 	flags.BoolVar(&c.race, "race", false, "build the nodes with the race detector; a data race is a failure")
-	flags.StringVar(&c.totalsFile, "sums", "", "add the counts to this file of sums")
-	if code, ok := figures.ParseFlags(flags, usage, args, stdout); !ok {
+	if code, ok := tool.ParseFlags(flags, usage, args, stdout); !ok {
 		return code
 	}
 	given := map[string]bool{}
@@ -164,7 +160,7 @@ func (c *command) check(rest int) error {
 	case c.operations < 1:
 		return fmt.Errorf("-operations %d: at least 1 is needed", c.operations)
 	case c.length < 0 || c.length > time.Hour:
-		return errors.New("-for: a leg takes an hour at most; long runs are many legs, with -sums")
+		return errors.New("-for: a run takes an hour at most")
 	case c.phase < 2*time.Second || c.phase > time.Minute:
 		return fmt.Errorf("-phase %v: 2s to 1m are possible", c.phase)
 	}
@@ -174,15 +170,6 @@ func (c *command) check(rest int) error {
 // prepare picks the seed, and creates the directory of -out. It skips, with a notice, the faults that this host does
 // not support. If they were requested by name, it fails instead.
 func (c *command) prepare(requested bool) error {
-	if c.totalsFile != "" {
-		f, err := figures.Read(c.totalsFile)
-		if err != nil {
-			return err
-		}
-		if c.seed == 0 {
-			c.seed = uint64(f.Sums()["clusters"]) + 1
-		}
-	}
 	if c.seed == 0 {
 		c.seed = uint64(c.began.UnixNano())
 	}
@@ -199,18 +186,19 @@ func (c *command) prepare(requested bool) error {
 		return err
 	}
 	supported, why := Possible(c.out)
+	var skipped []string
 	c.kinds = slices.DeleteFunc(c.kinds, func(k string) bool {
 		if !slices.Contains(supported, k) {
-			c.skipped = append(c.skipped, k)
+			skipped = append(skipped, k)
 		}
 		return !slices.Contains(supported, k)
 	})
-	if len(c.skipped) > 0 && requested {
+	if len(skipped) > 0 && requested {
 		_ = os.Remove(c.out) // succeeds only if it is empty
-		return fmt.Errorf("%s cannot be done here: %w", strings.Join(c.skipped, ","), why)
+		return fmt.Errorf("%s cannot be done here: %w", strings.Join(skipped, ","), why)
 	}
-	if len(c.skipped) > 0 {
-		fmt.Fprintf(c.stderr, "!!! %s are LEFT OUT: %v\n", strings.Join(c.skipped, ","), why)
+	if len(skipped) > 0 {
+		fmt.Fprintf(c.stderr, "!!! %s are LEFT OUT: %v\n", strings.Join(skipped, ","), why)
 	}
 	return nil
 }
@@ -270,7 +258,7 @@ func (c *command) nextClusterOperations(done int) int {
 	return min(perCluster, c.operations-done)
 }
 
-// finish saves the totals and cleans up. Finished clusters count even if a later one was interrupted.
+// finish cleans up, prints the verdict and returns the exit code.
 func (c *command) finish(ctx context.Context, err error, findings []string, totals map[string]int64,
 	stdout io.Writer) int {
 	passed, enough := len(findings) == 0, totals["operations"] >= int64(c.operations)
@@ -284,22 +272,6 @@ func (c *command) finish(ctx context.Context, err error, findings []string, tota
 	}
 	if err == nil && passed && totals["clusters"] == 0 && !interrupted {
 		err = errors.New("not one cluster came to its end")
-	}
-	if c.totalsFile != "" && err == nil && passed && totals["clusters"] > 0 {
-		record := figures.NewLeg(c.began)
-		record.Sums, record.Notes = totals, map[string]string{}
-		if len(c.skipped) > 0 {
-			record.Notes["left out"] = strings.Join(c.skipped, ",")
-		}
-		if interrupted {
-			record.Notes[fmt.Sprintf("the leg with seed %d", c.seed)] = fmt.Sprintf("was interrupted after %d clusters",
-				totals["clusters"])
-		}
-		f, failed := figures.Add(c.totalsFile, "chaos", record)
-		if failed == nil {
-			f.Print(stdout)
-		}
-		err = errors.Join(err, failed)
 	}
 	if failed := os.Remove(filepath.Join(c.out, "paxosctl")); !errors.Is(failed, fs.ErrNotExist) {
 		err = errors.Join(err, failed)

@@ -13,12 +13,10 @@ import (
 	"time"
 
 	"paxos/internal/audit"
-	"paxos/internal/base/figures"
 	"paxos/paxos"
 )
 
-// command.finish decides the exit code of a run that should check 100 operations. It also decides whether to add the
-// run's counts, as one "leg", to the file of totals.
+// command.finish decides the exit code of a run that should check 100 operations.
 func TestInterruptedRunNeitherFailsNorPasses(t *testing.T) {
 	interrupted, cancel := context.WithCancel(context.Background())
 	cancel()
@@ -30,30 +28,27 @@ func TestInterruptedRunNeitherFailsNorPasses(t *testing.T) {
 		code     int
 		output   string
 		kept     bool // the directory of a failure exists, and must be kept
-		saved    bool // the counts must be added to the file of totals
 	}{
 		"interrupted": {interrupted, context.Canceled, nil, 0, 1,
-			"interrupted after 0 of 100 operations", false, false},
+			"interrupted after 0 of 100 operations", false},
 		"interrupted in the second cluster": {interrupted, context.Canceled, nil, 60, 1,
-			"interrupted after 60 of 100 operations", false, true},
-		"interrupted after the end": {interrupted, nil, nil, 100, 0, "nothing was wrong", false, true},
-		"passed":                    {context.Background(), nil, nil, 100, 0, "nothing was wrong", false, true},
+			"interrupted after 60 of 100 operations", false},
+		"interrupted after the end": {interrupted, nil, nil, 100, 0, "nothing was wrong", false},
+		"passed":                    {context.Background(), nil, nil, 100, 0, "nothing was wrong", false},
 		"out of time": {context.Background(), nil, nil, 60, 1,
-			"too little happened: 60 operations, and 100 were to be", false, true},
+			"too little happened: 60 operations, and 100 were to be", false},
 		"interrupted after a failure": {interrupted, context.Canceled, []string{"x"}, 0, 1,
-			"what a failure left behind", true, false},
+			"what a failure left behind", true},
 		"error": {context.Background(), errors.New("y"), nil, 60, 1,
-			"what a failure left behind", true, false},
-		"error that left no files": {context.Background(), errors.New("y"), nil, 0, 1, "", false, false},
+			"what a failure left behind", true},
+		"error that left no files": {context.Background(), errors.New("y"), nil, 0, 1, "", false},
 	} {
 		dir := filepath.Join(t.TempDir(), "out")
 		if err := os.MkdirAll(filepath.Join(dir, map[bool]string{true: "failed-1"}[c.kept]), 0o755); err != nil {
 			t.Fatal(err)
 		}
-		sums := filepath.Join(t.TempDir(), "chaos.json")
 		var out, errs bytes.Buffer
-		command := command{operations: 100, out: dir, totalsFile: sums, stderr: &errs, began: time.Now(),
-			skipped: []string{"cut", "power"}}
+		command := command{operations: 100, out: dir, stderr: &errs, began: time.Now()}
 		code := command.finish(c.ctx, c.err, c.failures,
 			map[string]int64{"operations": c.done, "clusters": c.done / 50},
 			&out)
@@ -61,14 +56,6 @@ func TestInterruptedRunNeitherFailsNorPasses(t *testing.T) {
 		if code != c.code || !strings.Contains(out.String(), c.output) ||
 			strings.Contains(out.String(), "left behind") != c.kept || (statErr == nil) != c.kept {
 			t.Errorf("%s: exit code %d, %s%s, %v", name, code, &out, &errs, statErr)
-		}
-		f, err := figures.Read(sums)
-		if err != nil || (len(f.Legs) == 1) != c.saved || c.saved && f.Notes()["left out"] != "cut,power" {
-			t.Errorf("%s: file of totals = %+v, %v; want the run saved: %v", name, f, err, c.saved)
-		}
-		noted := f.Notes()["the leg with seed 0"]
-		if (noted == "was interrupted after 1 clusters") != (name == "interrupted in the second cluster") {
-			t.Errorf("%s: wrong note about an interruption: %q", name, noted)
 		}
 	}
 }

@@ -39,8 +39,6 @@ type topologyRun struct {
 // write that began after the election is acknowledged. For ten more, nobody else wins one, and writes go on. A leader
 // that keeps its quorum is never deposed.
 func TestQuorumConnectedProposerBecomesAndStaysLeader(t *testing.T) {
-	results := newTopologyResults()
-	t.Cleanup(func() { results.save(t) })
 	run := func(name string, top topology.Topology, cut memnet.Link) {
 		o := tenNodes("--election-timeout=" + topologyTimeout.String())
 		o.Nodes = map[paxos.RoleName]int{
@@ -49,7 +47,7 @@ func TestQuorumConnectedProposerBecomesAndStaysLeader(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			runWithDriver(t, o, func(t *testing.T, c *driver) {
 				r := &topologyRun{driver: c, history: history.New("value-")}
-				results.add(name, top, r.run(t, top, cut))
+				r.run(t, top, cut)
 			})
 		})
 	}
@@ -64,7 +62,7 @@ func TestQuorumConnectedProposerBecomesAndStaysLeader(t *testing.T) {
 }
 
 // run cuts a cluster's network according to a topology, and judges the result.
-func (c *topologyRun) run(t *testing.T, top topology.Topology, fault memnet.Link) (v electionVerdict) {
+func (c *topologyRun) run(t *testing.T, top topology.Topology, fault memnet.Link) {
 	ctx, stop := context.WithCancel(context.Background())
 	var busy sync.WaitGroup
 	for _, id := range c.IDs(paxos.ProposerRole) {
@@ -97,7 +95,7 @@ func (c *topologyRun) run(t *testing.T, top topology.Topology, fault memnet.Link
 	}
 	connected := top.QuorumConnected()
 	c.cluster.Sleep(electedWithin * topologyTimeout)
-	v = judgeElections(c.recordSoFar(), cut, connected, leader, topologyTimeout)
+	v := judgeElections(c.recordSoFar(), cut, connected, leader, topologyTimeout)
 	c.cluster.Sleep(time.Until(cut.Add(v.electedAfter + stableFor*topologyTimeout)))
 	c.cluster.Heal()
 	healed := c.Await(20*time.Second, "after the healing all proposers reach all acceptors", c.allProposersConnected)
@@ -113,7 +111,6 @@ func (c *topologyRun) run(t *testing.T, top topology.Topology, fault memnet.Link
 		leader, v.winner.Node, v.electedAfter, v.firstWriteAfter, v.elections)
 	t.Logf("then %d writes, the longest gap %v; reconnected after %v", v.written, v.gap, healed)
 	c.CheckLog(c.history, 20*time.Second)
-	return v
 }
 
 // recordSoFar returns a copy of the record so far.

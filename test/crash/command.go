@@ -12,10 +12,10 @@ import (
 	"slices"
 	"time"
 
-	"paxos/internal/base/figures"
+	"paxos/test/support/tool"
 )
 
-const usage = `usage: crash [-packs] [-states N] [-for TIME] [-seed N | -sums FILE] [-workers N]
+const usage = `usage: crash [-packs] [-states N] [-for TIME] [-seed N] [-workers N]
        crash -at PLACE
 
 Loses the power at every point of the lives of acceptors' and learners' disks,
@@ -23,8 +23,7 @@ in memory, and judges what nodes make of what is left. Life 0 has every kind of
 step in it, in order; all others are drawn.
 
   go run ./test/cmd/crash                     10^5 states
-  go run ./test/cmd/crash -states 10000000 -for 50m -sums docs/figures/crash.json
-                                         a leg of a long run; it begins where the last one ended
+  go run ./test/cmd/crash -states 10000000    a long run
   go run ./test/cmd/crash -at learner:7       one life
   go run ./test/cmd/crash -at acceptor:0/111+4!0.1.0.1/4fk/9!0
                                          one state, as a failure names it
@@ -51,14 +50,12 @@ there were fewer states; 2: wrong usage.
 `
 
 // flags holds the command's flags. In the output, a "life" is a lifecycle: a sequence of disk operations of one node,
-// generated from a seed. A "place" is a crashPath, which names one crash state. A long run consists of many invocations
-// ("legs"), which add their counts to the file of -sums.
+// generated from a seed. A "place" is a crashPath, which names one crash state.
 type flags struct {
 	states  int64
 	length  time.Duration
 	seed    int64
 	workers int
-	sums    string
 	at      string
 	packs   bool
 }
@@ -70,13 +67,11 @@ func Run(ctx context.Context, args []string, stdout, stderr io.Writer) int {
 	set.SetOutput(stderr)
 	set.Int64Var(&f.states, "states", 100_000, "end with the life in which so many crash states were judged")
 	set.DurationVar(&f.length, "for", 0, "begin no more lives after this time, at most 1h; 0: no bound")
-	set.Int64Var(&f.seed, "seed", -1, "the seed of the first lives (default 0, or with -sums the first that is not in there)")
-	set.Lookup("seed").DefValue = "0" // -1 only marks that no seed was given
+	set.Int64Var(&f.seed, "seed", 0, "the seed of the first lives")
 	set.IntVar(&f.workers, "workers", runtime.NumCPU(), "lives at once")
 	set.BoolVar(&f.packs, "packs", false, "only lives of learners whose values move to tiny packs")
-	set.StringVar(&f.sums, "sums", "", "add the counts to this file of sums")
 	set.StringVar(&f.at, "at", "", "judge the state at this PLACE only, and say how it comes about")
-	if code, ok := figures.ParseFlags(set, usage, args, stdout); !ok {
+	if code, ok := tool.ParseFlags(set, usage, args, stdout); !ok {
 		return code
 	}
 	if err := f.check(set.NArg()); err != nil {
@@ -96,13 +91,9 @@ func (f *flags) check(rest int) error {
 	case f.states < 1 || f.workers < 1:
 		return errors.New("-states and -workers must be at least 1")
 	case f.length < 0 || f.length > time.Hour:
-		return errors.New("-for: from 0 to 1h; long runs are many legs, with -sums")
-	case f.seed < -1:
+		return errors.New("-for: from 0 to 1h are possible")
+	case f.seed < 0:
 		return errors.New("-seed must not be negative")
-	case f.seed >= 0 && f.sums != "":
-		return errors.New("-sums chooses the seeds: those after the last that were added")
-	case f.at != "" && f.sums != "":
-		return errors.New("-sums is for many lives: leave out -at")
 	}
 	return nil
 }
@@ -145,17 +136,9 @@ func (f *flags) printVerdict(p crashPath, verdict string, code int, stdout, stde
 }
 
 func (f *flags) runMany(ctx context.Context, stdout, stderr io.Writer) int {
-	first := max(f.seed, 0)
+	first := f.seed
 	if !f.packs {
 		first *= int64(len(jobOrder))
-	}
-	if f.sums != "" {
-		file, err := figures.Read(f.sums)
-		if err != nil {
-			fmt.Fprintln(stderr, "crash:", err)
-			return 2
-		}
-		first = file.Sums()[lifecyclesKey]
 	}
 	// Nearly all allocations are short-lived, so collect less often.
 	defer debug.SetGCPercent(debug.SetGCPercent(400))
@@ -167,7 +150,6 @@ func (f *flags) runMany(ctx context.Context, stdout, stderr io.Writer) int {
 	if f.length > 0 {
 		s.Until = begun.Add(f.length)
 	}
-	figures.Commit()
 	sums, failed := s.Run(ctx)
 	for _, name := range slices.Sorted(maps.Keys(sums)) {
 		fmt.Fprintf(stdout, "%12d  %s\n", sums[name], name)
@@ -176,24 +158,6 @@ func (f *flags) runMany(ctx context.Context, stdout, stderr io.Writer) int {
 	if failed != nil {
 		fmt.Fprintf(stdout, "  go run ./test/cmd/crash -at '%s'\nsomething is wrong at %v\n", failed.Where, failed)
 		return 1
-	}
-	return f.finish(begun, first, ctx.Err() != nil, sums, stdout, stderr)
-}
-
-func (f *flags) finish(begun time.Time, first int64, interrupted bool, sums Sums, stdout, stderr io.Writer) int {
-	if f.sums != "" {
-		record := figures.NewLeg(begun)
-		record.Sums = sums
-		if interrupted {
-			record.Notes = map[string]string{fmt.Sprintf("the leg from life %d on",
-				first): fmt.Sprintf("was interrupted after %d lives", sums[lifecyclesKey])}
-		}
-		file, err := figures.Add(f.sums, "crash states", record)
-		if err != nil {
-			fmt.Fprintln(stderr, "crash:", err)
-			return 1
-		}
-		file.Print(stdout)
 	}
 	if sums[statesKey] < f.states {
 		fmt.Fprintf(stdout,

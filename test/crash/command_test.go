@@ -6,18 +6,15 @@ import (
 	"bytes"
 	"context"
 	"math/rand/v2"
-	"path/filepath"
 	"regexp"
 	"strings"
 	"testing"
 
-	"paxos/internal/base/figures"
 	"paxos/internal/disk/wal"
 	"paxos/internal/disk/wal/memfs"
 )
 
-// The flag -at takes a crash path (a "PLACE" in the usage), which names one crash state. The flag -sums names a file of
-// totals, in which each run is one "leg".
+// The flag -at takes a crash path (a "PLACE" in the usage), which names one crash state.
 
 func run(args ...string) (code int, stdout, stderr string) {
 	var out, err bytes.Buffer
@@ -30,21 +27,11 @@ func lastLine(out string) string {
 	return out[strings.LastIndex(strings.TrimSuffix(out, "\n"), "\n")+1:]
 }
 
-func TestCommandCountsAndResumesFromSavedTotals(t *testing.T) {
-	sums := filepath.Join(t.TempDir(), "crash.json")
-	if _, err := figures.Add(sums, "crash states", figures.Leg{Command: "x", Commit: "x", Date: "2026-01-02",
-		Seconds: 1, Sums: Sums{lifecyclesKey: 7, statesKey: 1}}); err != nil {
-		t.Fatal(err)
-	}
-	code, out, errs := run("-states", "500", "-workers", "1", "-sums", sums)
-	f, err := figures.Read(sums)
-	if code != 0 || err != nil || !strings.HasPrefix(lastLine(out), "nothing was wrong in ") || len(f.Legs) != 2 ||
-		f.Sums()[statesKey] < 501 || f.Sums()[lifecyclesKey] != 8 {
-		t.Fatalf("exit %d: %s%s%+v, %v", code, out, errs, f, err)
-	}
-	// Lifecycle 7 is a learner's.
-	if added := f.Legs[1].Sums; added[statesKey+": snapshot"] == 0 || added[statesKey+": journal"] != 0 {
-		t.Errorf("counts = %+v, want those of a learner", added)
+func TestCommandPrintsItsCounts(t *testing.T) {
+	code, out, errs := run("-states", "500", "-workers", "1", "-seed", "3")
+	if code != 0 || !strings.HasPrefix(lastLine(out), "nothing was wrong in ") ||
+		!strings.Contains(out, "  "+statesKey+": journal\n") {
+		t.Errorf("exit %d: %s%s", code, out, errs)
 	}
 }
 
@@ -106,7 +93,9 @@ func TestCrashPathIsDescribedInWords(t *testing.T) {
 }
 
 func TestWrongUsageIsExit2(t *testing.T) {
-	for _, args := range [][]string{{"-states", "0"}, {"-workers", "0"}, {"-for", "2h"}, {"-for", "-1s"}, {"-seed", "-2"}, {"x"}, {"-what"}, {"-sums", "/"}, {"-seed", "1", "-sums", "x"}, {"-at", "learner:7", "-sums", "x"}} {
+	for _, args := range [][]string{
+		{"-states", "0"}, {"-workers", "0"}, {"-for", "2h"}, {"-for", "-1s"}, {"-seed", "-1"}, {"x"}, {"-what"},
+	} {
 		if code, _, err := run(args...); code != 2 || err == "" {
 			t.Errorf("%v: exit %d: %s", args, code, err)
 		}
@@ -153,12 +142,7 @@ func TestFailureExitsWith1AndNamesItsCrashPath(t *testing.T) {
 		l.driver = &failingDriver{l.driver.(*acceptorDriver), 0}
 		return l
 	}
-	sums := filepath.Join(t.TempDir(), "crash.json")
-	if _, err := figures.Add(sums, "crash states", figures.Leg{Command: "x", Commit: "x", Date: "2026-01-02",
-		Seconds: 1, Sums: Sums{lifecyclesKey: 2, statesKey: 1}}); err != nil {
-		t.Fatal(err)
-	}
-	code, out, err := run("-states", "10", "-workers", "1", "-sums", sums)
+	code, out, err := run("-states", "10", "-workers", "1", "-seed", "1")
 	_, at, _ := strings.Cut(out, "  go run ./test/cmd/crash -at '")
 	at, _, _ = strings.Cut(at, "'")
 	want := "something is wrong at " + at + " ("
@@ -172,8 +156,5 @@ func TestFailureExitsWith1AndNamesItsCrashPath(t *testing.T) {
 	// A failure after the requested state is reported too.
 	if code, out, _ := run("-at", "acceptor:1/2!0"); code != 1 || !strings.Contains(out, "\nstart 2: ") || !strings.Contains(out, "something is wrong at acceptor:1/2!0/") {
 		t.Errorf("exit %d: %s", code, out)
-	}
-	if f, err := figures.Read(sums); err != nil || len(f.Legs) != 1 {
-		t.Errorf("a failed run was added to the totals: %+v, %v", f, err)
 	}
 }

@@ -65,7 +65,7 @@ func TestReferencedPagesExist(t *testing.T) {
 }
 
 func TestIndexListsEveryPage(t *testing.T) {
-	listed := map[string]bool{"docs/figures/README.md": true}
+	listed := map[string]bool{}
 	for _, l := range links(readPages(t, "docs/README.md")[0]) {
 		listed[l.file()] = true
 	}

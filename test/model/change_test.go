@@ -117,16 +117,14 @@ func TestTheSearchReachesTheEndOfAChange(t *testing.T) {
 	}
 }
 
-func TestToolSearchesAChangeAndAddsItToTheTotals(t *testing.T) {
-	sums := t.TempDir() + "/model.json"
+func TestToolSearchesAChange(t *testing.T) {
 	for _, c := range []struct {
 		args       string
 		code       int
 		wantOutput string
 	}{
-		{"-change 1,2 -complete -sums " + sums, 0, "there are no more states"},
-		{"-change 1,2 -sums " + sums, 2, "counted twice"},
-		{"-change 1,2+3 -decided -depth 3 -complete -sums " + sums, 0, "2 legs"}, // the file now has two runs
+		{"-change 1,2 -complete", 0, "there are no more states"},
+		{"-change 1,2+3 -decided -depth 3 -complete", 0, "every state that 3 steps reach was visited"},
 		{"-change 1,2 -states 5 -complete", 1, "the bound of states is reached"},
 		{"-change 1", 2, "one first set and a next one"},
 		{"-change 1,7", 2, `"7" is no set`},

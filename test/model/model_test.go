@@ -5,7 +5,6 @@ package model
 import (
 	"bytes"
 	"context"
-	"os"
 	"reflect"
 	"slices"
 	"strings"
@@ -123,7 +122,6 @@ func TestEveryIgnoredFieldExists(t *testing.T) {
 }
 
 func TestToolOutputAndExitCodes(t *testing.T) {
-	sums := t.TempDir() + "/model.json"
 	tiny := []string{"-campaigns", "1,0", "-commands", "1", "-slots", "1", "-crashes", "0", "-restarts", "0",
 		"-beats=false"}
 	for name, c := range map[string]struct {
@@ -131,7 +129,7 @@ func TestToolOutputAndExitCodes(t *testing.T) {
 		code       int
 		wantOutput string
 	}{
-		"no bound":              {append(tiny, "-complete", "-sums", sums), 0, "complete: there are no more states"},
+		"no bound":              {append(tiny, "-complete"), 0, "complete: there are no more states"},
 		"-states stops the run": {append(tiny, "-states", "50"), 0, "bounded: the bound of states is reached"},
 		"-states is not reached": {append(tiny, "-states", "1000000", "-complete"), 0,
 			"complete: there are no more states"},
@@ -165,31 +163,6 @@ func TestHelpGoesToStdout(t *testing.T) {
 	if code := Main([]string{"-h"}, &out, &errs); code != 0 || errs.Len() > 0 ||
 		!strings.Contains(out.String(), "-campaigns") {
 		t.Errorf("exit %d\n%s%s", code, out.String(), errs.String())
-	}
-}
-
-// The file of -sums has an entry, called a leg, for each run. A state space that it already holds is refused.
-func TestSpaceIsAddedToTheTotalsOnce(t *testing.T) {
-	sums := t.TempDir() + "/model.json"
-	withBounds := func(more ...string) []string {
-		return append([]string{"-campaigns", "1,0", "-slots", "1", "-crashes", "0", "-restarts", "0", "-beats=false",
-			"-sums", sums}, more...)
-	}
-	for i, c := range []struct {
-		args       []string
-		code       int
-		wantOutput string
-	}{
-		{withBounds("-commands", "1"), 0, "1 legs"},
-		{withBounds("-commands", "1", "-workers", "1", "-states", "50"), 2, "whose states would be counted twice"},
-		{withBounds("-commands", "2", "-states", "100"), 0, "2 legs"},
-		{withBounds("-commands", "2"), 2, "to depth"},
-	} {
-		var out, errs bytes.Buffer
-		if code := Main(c.args, &out, &errs); code != c.code ||
-			!strings.Contains(out.String()+errs.String(), c.wantOutput) {
-			t.Errorf("run %d: exit %d, want %d\n%s%s", i+1, code, c.code, out.String(), errs.String())
-		}
 	}
 }
 
@@ -232,15 +205,11 @@ func TestOwnCommandIsSubmittedToOneProposerOnly(t *testing.T) {
 func TestInterruptedToolExitsWith1(t *testing.T) {
 	ctx, cancel := context.WithCancel(context.Background())
 	cancel()
-	sums := t.TempDir() + "/model.json"
 	var out, errs bytes.Buffer
-	tool := &tool{out: &out, err: &errs, sumsFile: sums}
-	if code := tool.run(ctx, []Options{Default(), Default()}); code != 1 || !strings.Contains(errs.String(),
+	p := &program{out: &out, err: &errs}
+	if code := p.run(ctx, []Options{Default(), Default()}); code != 1 || !strings.Contains(errs.String(),
 		"interrupted in space 1 of 2") || !strings.Contains(out.String(), "bounded: it was interrupted") {
 		t.Errorf("exit %d\n%s%s", code, out.String(), errs.String())
-	}
-	if _, err := os.Stat(sums); err == nil {
-		t.Error("an interrupted run was added to the sums")
 	}
 }
 

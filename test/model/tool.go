@@ -10,10 +10,9 @@ import (
 	"strconv"
 	"strings"
 	"syscall"
-	"time"
 
-	"paxos/internal/base/figures"
 	"paxos/test/model/members"
+	"paxos/test/support/tool"
 )
 
 const usage = `usage: model [flags]
@@ -40,19 +39,18 @@ run that falls short of -complete or -least, or that was interrupted;
 
 `
 
-// tool holds the command's flags.
-type tool struct {
+// program holds the command's flags.
+type program struct {
 	opts            Options
 	campaigns       string
 	short           bool
 	checkMembers    bool
 	requireComplete bool
 	minStates       uint64
-	sumsFile        string
 	out, err        io.Writer
 }
 
-func (t *tool) flags() *flag.FlagSet {
+func (t *program) flags() *flag.FlagSet {
 	f := flag.NewFlagSet("model", flag.ContinueOnError)
 	f.SetOutput(t.err)
 	o := Default()
@@ -84,21 +82,19 @@ func (t *tool) flags() *flag.FlagSet {
 	f.DurationVar(&t.opts.For, "for", 0, "end after this time, e.g. 50m; 0: no bound")
 	f.Uint64Var(&t.opts.Megabytes, "memory", 8192, "end when the process uses this many MiB; 0: no bound")
 	f.BoolVar(&t.short, "short", false,
-		"visit the small spaces; of the other flags only -workers, -memory, -least and -sums count")
+		"visit the small spaces; of the other flags only -workers, -memory and -least count")
 	f.BoolVar(&t.checkMembers, "members", false, "check the rules by which acceptors and learners change")
 	f.BoolVar(&t.requireComplete, "complete", false,
 		"exit 1 unless all states within the bounds, including -depth, were visited")
 	f.Uint64Var(&t.minStates, "least", 0, "exit 1 if all runs together found fewer distinct states")
-	f.StringVar(&t.sumsFile, "sums", "",
-		"add the run's counts to this file, each state space once, e.g. docs/figures/model.json")
 	return f
 }
 
 // Main runs the command model, and returns the exit code.
 func Main(args []string, out, errs io.Writer) int {
-	t := &tool{out: out, err: errs}
+	t := &program{out: out, err: errs}
 	f := t.flags()
-	if code, ok := figures.ParseFlags(f, usage, args, out); !ok {
+	if code, ok := tool.ParseFlags(f, usage, args, out); !ok {
 		return code
 	}
 	runs, err := t.runs(f)
@@ -107,9 +103,6 @@ func Main(args []string, out, errs io.Writer) int {
 			return 1
 		}
 		return 0
-	}
-	if err == nil && t.sumsFile != "" {
-		err = t.checkNotCounted(runs)
 	}
 	if err != nil {
 		fmt.Fprintf(errs, "model: %v; see -h\n", err)
@@ -121,7 +114,7 @@ func Main(args []string, out, errs io.Writer) int {
 }
 
 // runs returns the state spaces that the flags select. A state space is one set of bounds, and is searched in one run.
-func (t *tool) runs(f *flag.FlagSet) ([]Options, error) {
+func (t *program) runs(f *flag.FlagSet) ([]Options, error) {
 	if f.NArg() > 0 {
 		return nil, fmt.Errorf("%q is no flag", f.Arg(0))
 	}
@@ -148,18 +141,14 @@ func (t *tool) runs(f *flag.FlagSet) ([]Options, error) {
 	return list, nil
 }
 
-func (t *tool) printProgress(r Result) {
+func (t *program) printProgress(r Result) {
 	fmt.Fprintf(t.err, "model: %.0f s: %d states, depth %d, %d role states, %d MiB\n",
 		r.Seconds, r.States, r.Depth, r.RoleStates, r.Megabytes)
 }
 
 // run searches each state space, prints the results, and returns the exit code.
-func (t *tool) run(ctx context.Context, runs []Options) int {
-	figures.Commit() // cache the commit now, because HEAD may move during the run
-	began, code := time.Now(), 0
-	sums := map[string]int64{}
-	notes := map[string]string{}
-	peak := uint64(0)
+func (t *program) run(ctx context.Context, runs []Options) int {
+	code, states := 0, uint64(0)
 	for i, opts := range runs {
 		r, err := Run(ctx, opts)
 		if err != nil {
@@ -167,69 +156,25 @@ func (t *tool) run(ctx context.Context, runs []Options) int {
 			return 2
 		}
 		t.print(opts, r)
-		peak = max(peak, r.Megabytes)
-		notes[opts.String()] = fmt.Sprintf("%d states, %s", r.States, r.outcome())
-		sums["states"] += int64(r.States)
-		sums["states they stand for"] += int64(r.Families) // without the symmetry reduction
-		sums["transitions"] += int64(r.Transitions)
-		sums["steps of real rooms"] += int64(r.RoleSteps) // the file of totals calls roles rooms
-		sums["runs"]++
+		states += r.States
 		switch {
 		case r.Violation != nil:
 			return 1
 		case ctx.Err() != nil && !(r.Complete && i == len(runs)-1):
-			fmt.Fprintf(t.err, "model: interrupted in space %d of %d, after %d distinct states: no totals are saved\n",
-				i+1, len(runs), sums["states"])
+			fmt.Fprintf(t.err, "model: interrupted in space %d of %d, after %d distinct states\n",
+				i+1, len(runs), states)
 			return 1
-		case r.Complete && r.Frontier > 0:
-			sums["spaces visited to their depth"]++
-		case r.Complete:
-			sums["spaces visited to their end"]++
-		case t.requireComplete || t.short:
+		case !r.Complete && (t.requireComplete || t.short):
 			fmt.Fprintf(t.err, "model: the space was to be visited to its end: %s\n", r.StopReason)
 			code = 1
 		}
 	}
-	if t.minStates > 0 && uint64(sums["states"]) < t.minStates {
+	if t.minStates > 0 && states < t.minStates {
 		fmt.Fprintf(t.err, "model: %d states, and at least %d were demanded: widen the bounds\n",
-			sums["states"], t.minStates)
+			states, t.minStates)
 		code = 1
 	}
-	if t.sumsFile != "" && code == 0 {
-		notes["peak memory"] = fmt.Sprintf("%d MiB", peak)
-		return t.addToTotals(began, sums, notes)
-	}
 	return code
-}
-
-// checkNotCounted refuses a state space that is already in the file of totals, because its states would be counted
-// twice.
-func (t *tool) checkNotCounted(runs []Options) error {
-	f, err := figures.Read(t.sumsFile)
-	if err != nil {
-		return err
-	}
-	notes := f.Notes()
-	for _, o := range runs {
-		if had, kept := notes[o.String()]; kept {
-			return fmt.Errorf("-sums: %s has the space %s (%s), whose states would be counted twice: "+
-				"widen the bounds, or remove that run from the file first", t.sumsFile, o, had)
-		}
-	}
-	return nil
-}
-
-// addToTotals appends this run, which package figures calls a leg, to the file of -sums.
-func (t *tool) addToTotals(began time.Time, sums map[string]int64, notes map[string]string) int {
-	leg := figures.NewLeg(began)
-	leg.Sums, leg.Notes = sums, notes
-	file, err := figures.Add(t.sumsFile, "model", leg)
-	if err != nil {
-		fmt.Fprintln(t.err, "model:", err)
-		return 1
-	}
-	file.Print(t.out)
-	return 0
 }
 
 // String describes the state space as the command's flags.
@@ -251,15 +196,7 @@ func (o Options) String() string {
 	return s
 }
 
-// outcome says how far the run got: "complete" if it visited every state, and otherwise the depth that it reached.
-func (r Result) outcome() string {
-	if r.Complete && r.Frontier == 0 {
-		return "complete"
-	}
-	return "to depth " + strconv.Itoa(r.Depth)
-}
-
-func (t *tool) print(opts Options, r Result) {
+func (t *program) print(opts Options, r Result) {
 	fmt.Fprintln(t.out, "space:", opts)
 	fmt.Fprintf(t.out, "%d distinct states (%d without the symmetry reduction), %d transitions, depth %d\n",
 		r.States, r.Families, r.Transitions, r.Depth)

@@ -13,7 +13,7 @@ import (
 	"sync/atomic"
 	"time"
 
-	"paxos/internal/base/figures"
+	"paxos/test/support/tool"
 )
 
 const usage = `usage: mutants [flags]
@@ -43,7 +43,7 @@ type options struct {
 	list          bool
 	shrinkOnly    bool
 	plantDir      string
-	sumsFile      string
+	recordFile    string
 	program       string
 	swarm         Swarm
 	recordedSeeds map[string]uint64 // by mutant: the seed that caught it in the last full run
@@ -66,11 +66,11 @@ func Run(ctx context.Context, args []string, stdout, stderr io.Writer) int {
 	flags.Uint64Var(&o.swarm.First, "seed", 1, "the first seed of the swarm")
 	flags.Int64Var(&o.swarm.Seeds, "seeds", 0, "how many seeds; 0: as many as the program without a bug passes in -for")
 	flags.IntVar(&o.swarm.Workers, "workers", runtime.NumCPU(), "how many simulations run at once")
-	flags.StringVar(&o.sumsFile, "sums", "",
-		"overwrite this file with the counts and each mutant's verdict, e.g. docs/figures/mutants.json")
+	flags.StringVar(&o.recordFile, "record", "",
+		"overwrite this file with each mutant's verdict, e.g. docs/figures/mutants.json")
 	flags.StringVar(&o.program, "program", "./test/cmd/sim",
 		"the simulator to build; it must take the flags of test/cmd/sim")
-	if code, ok := figures.ParseFlags(flags, usage, args, stdout); !ok {
+	if code, ok := tool.ParseFlags(flags, usage, args, stdout); !ok {
 		return code
 	}
 	selected, err := o.check(flags.NArg())
@@ -116,10 +116,10 @@ func (o *options) check(numArgs int) ([]Mutant, error) {
 	if o.only != "" {
 		names = strings.Split(o.only, ",")
 	}
-	if o.shrinkOnly && (len(names) != 1 || o.sumsFile != "" || o.list) {
-		return nil, errors.New("-shrink is for one mutant: give its name to -only, and leave out -sums and -list")
+	if o.shrinkOnly && (len(names) != 1 || o.recordFile != "" || o.list) {
+		return nil, errors.New("-shrink is for one mutant: give its name to -only, and leave out -record and -list")
 	}
-	if o.plantDir != "" && (len(names) != 1 || o.sumsFile != "" || o.list || o.shrinkOnly) {
+	if o.plantDir != "" && (len(names) != 1 || o.recordFile != "" || o.list || o.shrinkOnly) {
 		return nil, errors.New("-plant is for one mutant: give its name to -only, and leave out the other flags")
 	}
 	return Select(names)
@@ -146,8 +146,7 @@ func writeOverlay(m Mutant, dir string, stdout io.Writer) error {
 
 // judgeAll runs the swarm on the program without a bug, and then on each mutant. It prints a table of the verdicts.
 func (o *options) judgeAll(ctx context.Context, selected []Mutant, stdout, stderr io.Writer) (survived int, err error) {
-	begun := time.Now()
-	figures.Commit() // Commit caches its first result: call it now, because HEAD may move
+	run := newRecord()
 	root, err := Root(".")
 	if err != nil {
 		return 0, err
@@ -173,8 +172,6 @@ func (o *options) judgeAll(ctx context.Context, selected []Mutant, stdout, stder
 		original.Seeds, original.Events, original.Took.Seconds())
 	o.swarm.Seeds = original.Seeds
 	fmt.Fprintf(stdout, "%-30s %-20s %6s %8s\n", "mutant", "caught by", "seed", "seconds")
-	totals := figures.Leg{Sums: map[string]int64{"events": original.Events, "seeds": original.Seeds},
-		Notes: map[string]string{}}
 	for i, m := range selected {
 		prog.setStatus("mutant %d of %d: %s", i+1, len(selected), m.Name)
 		v, err := o.judgeMutant(ctx, root, filepath.Join(dir, m.Name), m)
@@ -182,13 +179,8 @@ func (o *options) judgeAll(ctx context.Context, selected []Mutant, stdout, stder
 			return survived, fmt.Errorf("interrupted after %d of %d mutants: nothing is said of the others",
 				i, len(selected))
 		}
-		totals.Sums["mutants judged"]++
-		totals.Sums["events"] += v.Events
-		totals.Sums["seeds"] += v.Seeds
-		totals.Notes[m.Name] = describeVerdict(v, err)
-		if err == nil && v.Caught() {
-			totals.Sums["mutants caught"]++
-		} else {
+		run.Verdicts[m.Name] = describeVerdict(v, err)
+		if err != nil || !v.Caught() {
 			survived++
 		}
 		printRow(stdout, stderr, m.Name, v, err)
@@ -199,7 +191,10 @@ func (o *options) judgeAll(ctx context.Context, selected []Mutant, stdout, stder
 			"\"$(go run ./test/cmd/mutants -only MUTANT -plant DIR)\" %s "+
 			"-seed SEED -v\n", o.program)
 	}
-	return survived, o.saveTotals(totals, begun, stdout)
+	if o.recordFile != "" {
+		err = run.write(o.recordFile)
+	}
+	return survived, err
 }
 
 // printRow prints a mutant's row of the table.
@@ -251,7 +246,7 @@ func (o *options) judgeMutant(ctx context.Context, root, dir string, m Mutant) (
 	return o.swarm.judgeRecordedSeedFirst(ctx, program, o.recordedSeeds[m.Name])
 }
 
-// describeVerdict returns the note that the file of -sums keeps for a mutant.
+// describeVerdict returns the note that the file of -record keeps for a mutant.
 func describeVerdict(v Verdict, err error) string {
 	switch {
 	case err != nil:
@@ -271,21 +266,6 @@ func firstLine(text string) string {
 		return string(r[:100]) + "…"
 	}
 	return text
-}
-
-// saveTotals writes this run's counts and notes to the file of -sums, if that flag is set. A figures.Leg is the record
-// of one run.
-func (o *options) saveTotals(totals figures.Leg, begun time.Time, stdout io.Writer) error {
-	if o.sumsFile == "" {
-		return nil
-	}
-	record := figures.NewLeg(begun)
-	record.Sums, record.Notes = totals.Sums, totals.Notes
-	f, err := figures.Replace(o.sumsFile, "mutants", record)
-	if err == nil {
-		f.Print(stdout)
-	}
-	return err
 }
 
 // progress prints the current status every few seconds.

@@ -231,8 +231,7 @@ func TestJudgeAllSeparatesCaughtAndSurvivingMutants(t *testing.T) {
 	caught, survivor, broken := fakeMutant(t, "caught", "return true"), fakeMutant(t, "survivor", "return 1 > 2"),
 		fakeMutant(t, "broken", "return")
 	t.Chdir(root)
-	sums := filepath.Join(root, "sums.json")
-	o := options{program: "./test/cmd/sim", sumsFile: sums, swarm: Swarm{First: 1, For: 20e9, Workers: 1}}
+	o := options{program: "./test/cmd/sim", recordFile: recordedFile, swarm: Swarm{First: 1, For: 20e9, Workers: 1}}
 	var out, errs bytes.Buffer
 	survived, err := o.judgeAll(context.Background(), []Mutant{caught, survivor, broken}, &out, &errs)
 	if err != nil || survived != 2 {
@@ -242,11 +241,13 @@ func TestJudgeAllSeparatesCaughtAndSurvivingMutants(t *testing.T) {
 		"caught                         agreement                 4", "survivor                       SURVIVED",
 		"it passed 9 seeds",
 		"broken                         could not be judged", "1 of 3 caught",
-		`-plant DIR)" ./test/cmd/sim -seed SEED -v`,
-		"3 mutants judged", "1 mutants caught"} {
+		`-plant DIR)" ./test/cmd/sim -seed SEED -v`} {
 		if !strings.Contains(out.String(), want) {
 			t.Errorf("the output lacks %q:\n%s", want, out.String())
 		}
+	}
+	if seeds, err := recordedSeeds(root); err != nil || len(seeds) != 1 || seeds["caught"] != 4 {
+		t.Errorf("the record has the seeds %v, %v; want only seed 4, of the mutant that was caught", seeds, err)
 	}
 	// The program without a bug ran 9 seeds, so each mutant must be limited to 9.
 	args, err := os.ReadFile(filepath.Join(root, "args"))

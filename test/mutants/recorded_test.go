@@ -9,7 +9,6 @@ import (
 	"testing"
 	"time"
 
-	"paxos/internal/base/figures"
 	"paxos/test/support/testutil"
 )
 
@@ -17,18 +16,14 @@ import (
 // the time limit yields a seed for the next run.
 func TestRecordedSeedsAreThoseOfCaughtMutants(t *testing.T) {
 	root := t.TempDir()
-	path := filepath.Join(root, recordedFile)
-	testutil.Must(t, os.MkdirAll(filepath.Dir(path), 0o755))
-	lastRun := figures.NewLeg(time.Now())
-	lastRun.Sums = map[string]int64{"mutants judged": 4}
-	lastRun.Notes = map[string]string{
+	lastRun := newRecord()
+	lastRun.Verdicts = map[string]string{
 		"caught":       describeVerdict(Verdict{Checker: "stale-read", Seed: 17}, nil),
 		"too slow":     describeVerdict(Verdict{Checker: "stale-read", Seed: 18, TimedOut: true}, nil),
 		"by a Go test": describeVerdict(Verdict{Checker: "go test"}, nil),
 		"survivor":     describeVerdict(Verdict{Seeds: 19}, nil),
 	}
-	_, err := figures.Replace(path, "mutants", lastRun)
-	testutil.Must(t, err)
+	testutil.Must(t, lastRun.write(filepath.Join(root, recordedFile)))
 	if seeds, err := recordedSeeds(root); err != nil || !maps.Equal(seeds, map[string]uint64{"caught": 17}) {
 		t.Errorf("recordedSeeds = %v, %v; want only seed 17, for the mutant that was caught", seeds, err)
 	}

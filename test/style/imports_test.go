@@ -31,7 +31,8 @@ var tiers = [][]string{
 	{"internal/disk/salvage"},
 	// The checker of the nodes' records and messages shares only the types of package paxos with the code that it
 	// checks.
-	{"internal/audit", "internal/base/figures"},
+	{"internal/audit"},
+	{"test/support/tool"},
 	{"internal/base/exit"},
 	{"internal/cluster/membership"},
 	// Below the front ends, which may show a diagnosis too.
@@ -79,8 +80,7 @@ var tiers = [][]string{
 	{"test/integration", "test/scripts", "test/docs", "test/e2e", "test/kubernetes",
 		"test/browser", "test/replica"},
 	// Test tools that are run by hand: each is a main package for one of the packages above.
-	{"test/cmd/sim", "test/cmd/model", "test/cmd/crash", "test/cmd/chaos", "test/cmd/mutants", "test/cmd/figures",
-		"test/cmd/bench"},
+	{"test/cmd/sim", "test/cmd/model", "test/cmd/crash", "test/cmd/chaos", "test/cmd/mutants", "test/cmd/bench"},
 	// The bench is a separate module, which no other package may import.
 	{"test/bench/wire"},
 	{"test/bench/system"},
@@ -246,17 +246,16 @@ var fileFunctions = []string{"Open", "OpenFile", "Create", "CreateTemp", "Mkdir"
 func TestOnlyStoragePackagesOpenFiles(t *testing.T) {
 	// internal/cluster/local, the tests and the bench handle a cluster's directories from outside.
 	// internal/disk/snapshot needs no exception: it reaches its files only through a wal.FS, which internal/node passes
-	// on. The files of test tools are not a node's data: they hold traces, totals of long runs, and seeds that failed.
-	testTools := []string{"internal/audit", "internal/base/figures"}
+	// on. The traces of internal/audit are not a node's data.
 	// Backups are not a node's data either, and may be on any file system. Nor are certificates:
 	// paxosctl makes them, and nodes only read them. The audit log is never read.
-	allowed := append(testTools, "internal/disk/wal", "internal/cluster/local", "internal/disk/backups",
+	allowed := []string{"internal/audit", "internal/disk/wal", "internal/cluster/local", "internal/disk/backups",
 		"internal/base/newfile",
 		"internal/security/certs", "internal/security/auditlog", "packaging", "examples/banks", "examples/jobs",
 		"examples/sqlite", "examples/sqlite/database",
 		"replica/replicatest",                           // copies the files of a user's machine
 		"internal/disk/salvage",                         // only reads, in paxosctl
-		"internal/disk/scratch", "internal/disk/etcddb") // temporary files
+		"internal/disk/scratch", "internal/disk/etcddb"} // temporary files
 	allowed = append(allowed, commandLine...)
 	for _, s := range sources(t) {
 		if s.test || slices.Contains(allowed, s.pkg) || strings.HasPrefix(s.pkg, "test/") {

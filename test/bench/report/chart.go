@@ -7,7 +7,7 @@ import (
 	"slices"
 	"strings"
 
-	"paxos/internal/base/figures"
+	"paxos/test/support/tool"
 )
 
 // The chart has no background. Each colour has a contrast of about 4 to both white and black.
@@ -87,5 +87,5 @@ func WriteChart(image, file string) error {
 	if err != nil {
 		return fmt.Errorf("%s: %w", file, err)
 	}
-	return figures.ReplaceFile(image, []byte(svg))
+	return tool.ReplaceFile(image, []byte(svg))
 }

@@ -6,11 +6,10 @@ import (
 	"slices"
 	"strings"
 
-	"paxos/internal/base/figures"
+	"paxos/test/support/tool"
 )
 
-// A block is a generated part of a Markdown page. It lies between beginMarker, with its name, and endMarker, as in
-// internal/base/figures.
+// A block is a generated part of a Markdown page. It lies between beginMarker, with its name, and endMarker.
 const (
 	beginMarker = "<!-- bench: "
 	endMarker   = "<!-- end -->"
@@ -77,5 +76,5 @@ func Rewrite(page, file string) error {
 	if err != nil {
 		return fmt.Errorf("%s: %w", page, err)
 	}
-	return figures.ReplaceFile(page, []byte(text))
+	return tool.ReplaceFile(page, []byte(text))
 }

@@ -15,7 +15,7 @@ import (
 	"syscall"
 	"time"
 
-	"paxos/internal/base/figures"
+	"paxos/test/support/tool"
 )
 
 // Source records how and where results were measured, so that others can repeat them.
@@ -145,5 +145,5 @@ func (f File) Write(path string) error {
 		return err
 	}
 	text = bytes.ReplaceAll(text, []byte(`{"row":`), []byte("\n"+`{"row":`)) // one line for each row
-	return figures.ReplaceFile(path, append(text, '\n'))
+	return tool.ReplaceFile(path, append(text, '\n'))
 }

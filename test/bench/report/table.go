@@ -10,7 +10,7 @@ import (
 	"strings"
 	"text/tabwriter"
 
-	"paxos/internal/base/figures"
+	"github.com/dustin/go-humanize"
 )
 
 // This file formats results as tables. A Comparison, or row, compares our system with its peers (such as etcd) on one
@@ -175,7 +175,7 @@ func (s Summary) columnValues() []string {
 		formatMedian(func(r Result) float64 { return r.BenchCPU }),
 		formatMedian(func(r Result) float64 { return r.Written }),
 		formatMedian(func(r Result) float64 { return float64(r.Memory) / mib }),
-		formatMedian(func(r Result) float64 { return float64(r.Peak) / mib }), figures.Grouped(errors), runs}
+		formatMedian(func(r Result) float64 { return float64(r.Peak) / mib }), humanize.Comma(errors), runs}
 }
 
 // formatNumber formats a number with three significant digits, but keeps all digits before the point.
@@ -184,7 +184,7 @@ func formatNumber(f float64) string {
 	case math.IsNaN(f):
 		return "–"
 	case f >= 100:
-		return figures.Grouped(int64(math.Round(f)))
+		return humanize.Comma(int64(math.Round(f)))
 	case f >= 10:
 		return strconv.FormatFloat(f, 'f', 1, 64)
 	case f >= 1:

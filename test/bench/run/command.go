@@ -13,9 +13,9 @@ import (
 	"strings"
 	"time"
 
-	"paxos/internal/base/figures"
 	"paxos/test/bench/peers"
 	"paxos/test/bench/report"
+	"paxos/test/support/tool"
 )
 
 const usage = `usage: bench [-rows NAMES] [-pairs N] [flags]
@@ -139,7 +139,7 @@ func parse(args []string, stdout, stderr io.Writer) (o *options, code int, ok bo
 	flags.StringVar(&o.root, "root", cmp.Or(os.Getenv("PAXOS_BENCH_ROOT"), "."),
 		"the top of the repository, to build programs from; test/cmd/bench sets PAXOS_BENCH_ROOT")
 	flags.StringVar(&o.bin, "bin", "", "where programs are built (default ROOT/bin/bench)")
-	if code, ok := figures.ParseFlags(flags, usage, args, stdout); !ok {
+	if code, ok := tool.ParseFlags(flags, usage, args, stdout); !ok {
 		return o, code, false
 	}
 	if err := o.check(flags.Args()); err != nil {

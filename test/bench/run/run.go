@@ -10,8 +10,8 @@ import (
 	"sync"
 	"time"
 
-	"paxos/internal/base/figures"
 	"paxos/test/bench/report"
+	"paxos/test/support/tool"
 )
 
 // bench is the state of one run of the benchmark.
@@ -77,9 +77,9 @@ func (b *bench) measureRows(ctx context.Context, rows []report.Row) ([]report.Co
 	if err != nil {
 		return nil, err
 	}
-	runInfo := figures.NewLeg(time.Now())
+	command, commit := tool.CommandLine(os.Args), tool.Commit()
 	for i, r := range rows {
-		list[i] = report.Comparison{Row: r, Source: report.Source{Command: runInfo.Command, Commit: runInfo.Commit,
+		list[i] = report.Comparison{Row: r, Source: report.Source{Command: command, Commit: commit,
 			Date: time.Now().UTC().Format(time.DateTime), Machine: machine}}
 	}
 	for pair := range b.pairs {

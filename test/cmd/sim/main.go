@@ -2,8 +2,7 @@
 // simulator's checkers, not this command, decide what is a failure.
 //
 // A seed determines a scenario, also called a world: a cluster, its load and its faults. An objection is a violation
-// that a checker has found. Sums are the counts of events over all seeds. A long run consists of several invocations,
-// called legs, which add their sums to one file.
+// that a checker has found. Sums are the counts of events over all seeds.
 package main
 
 import (
@@ -22,8 +21,8 @@ import (
 	"syscall"
 	"time"
 
-	"paxos/internal/base/figures"
 	"paxos/internal/sim"
+	"paxos/test/support/tool"
 )
 
 const usage = `usage: sim [flags]
@@ -41,10 +40,7 @@ on disk), and a tenth are upgraded from the previous version.
   go run ./test/cmd/sim -seed 17 -v           seed 17, with all its messages
   go run ./test/cmd/sim -seed 17 -shrink      the smallest scenario that fails as seed 17 does, as JSON
   go run ./test/cmd/sim -scenario FILE -v     a scenario that was kept
-  go run ./test/cmd/sim -for 50m -sums docs/figures/simulation.json
-                                         a leg of a long run; it begins where the last one ended
-  go run ./test/cmd/sim -seeds 5000 -within 5m -last docs/figures/simulation-short.json
-                                         the short form, and the file that keeps the last run of it
+  go run ./test/cmd/sim -seed 5001 -for 50m   as many seeds from 5001 on as fit into 50 minutes
 
 Exit code 0: nothing was wrong, and enough happened; 1: something was wrong, or
 too little happened, or it took too long, or it was interrupted; 2: wrong usage.
@@ -64,8 +60,6 @@ type options struct {
 	verbose  bool
 	shrink   bool
 	scenario string
-	sums     string
-	last     string
 	output   string
 }
 
@@ -77,8 +71,7 @@ func run(args []string, stdout, stderr io.Writer) int {
 	var o options
 	flags := flag.NewFlagSet("sim", flag.ContinueOnError)
 	flags.SetOutput(stderr)
-	flags.Usage = func() {}
-	flags.Uint64Var(&o.seed, "seed", 0, "the first seed, and the only one unless -seeds or -for say more (default: 1, or with -sums the one after the last)")
+	flags.Uint64Var(&o.seed, "seed", 0, "the first seed, and the only one unless -seeds or -for say more (default: 1)")
 	flags.Int64Var(&o.seeds, "seeds", 0, "how many seeds; 0: one, or as many as fit into -for")
 	flags.DurationVar(&o.length, "for", 0, "how long, by this host's clock; at most 1h")
 	flags.DurationVar(&o.within, "within", 0,
@@ -91,17 +84,9 @@ func run(args []string, stdout, stderr io.Writer) int {
 	flags.BoolVar(&o.verbose, "v", false, "print all messages of one seed or scenario")
 	flags.BoolVar(&o.shrink, "shrink", false, "look for the smallest scenario that fails as this seed or scenario does, and print it")
 	flags.StringVar(&o.scenario, "scenario", "", "run the scenario in this file (JSON, as -shrink prints it)")
-	flags.StringVar(&o.sums, "sums", "", "add the counts to this file of sums")
-	flags.StringVar(&o.last, "last", "", "keep the counts in this file of sums, in the place of the run that is there")
 	flags.StringVar(&o.output, "o", "text", "how to print results: text or json")
-	switch err := flags.Parse(args); {
-	case errors.Is(err, flag.ErrHelp):
-		fmt.Fprint(stdout, usage)
-		flags.SetOutput(stdout)
-		flags.PrintDefaults()
-		return 0
-	case err != nil:
-		return 2
+	if code, ok := tool.ParseFlags(flags, usage, args, stdout); !ok {
+		return code
 	}
 	if err := o.check(flags.NArg()); err != nil {
 		fmt.Fprintf(stderr, "sim: %v; see -h\n", err)
@@ -110,7 +95,9 @@ func run(args []string, stdout, stderr io.Writer) int {
 	if o.scenario != "" || o.seeds == 0 && o.length == 0 {
 		return o.runOne(stdout, stderr)
 	}
-	return o.runMany(stdout, stderr)
+	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
+	defer stop()
+	return o.runSeeds(ctx, stdout, stderr)
 }
 
 func (o *options) check(extraArgs int) error {
@@ -127,19 +114,15 @@ func (o *options) check(extraArgs int) error {
 	case o.packs && (o.members || o.machines):
 		return errors.New("-packs draws both machines and changing members: leave out -members and -machines")
 	case o.length > time.Hour:
-		return errors.New("-for: a leg takes an hour at most; long runs are many legs, with -sums")
+		return errors.New("-for: a run takes an hour at most; go on with a later -seed")
 	case many && (o.verbose || o.shrink || o.scenario != ""):
 		return errors.New("-v, -shrink and -scenario are for one run: leave out -seeds and -for")
 	case !many && o.scenario == "" && o.seed == 0:
 		return errors.New("-seed (from 1 on), -seeds, -for or -scenario is needed")
 	case o.scenario != "" && o.seed != 0:
 		return errors.New("a -scenario has its own seed: leave out -seed")
-	case o.sums != "" && o.seed != 0:
-		return errors.New("-sums chooses the seeds: those after the last that were added")
-	case !many && (o.sums != "" || o.last != "" || o.within != 0):
-		return errors.New("-sums, -last and -within are for many seeds: give -seeds or -for")
-	case o.sums != "" && o.last != "":
-		return errors.New("-sums adds to what is kept, -last takes its place: give one of them")
+	case !many && o.within != 0:
+		return errors.New("-within is for many seeds: give -seeds or -for")
 	}
 	return nil
 }
@@ -202,24 +185,7 @@ func (o *options) printShrunk(scenario sim.Scenario, stdout, stderr io.Writer) i
 	return 1
 }
 
-func (o *options) runMany(stdout, stderr io.Writer) int {
-	if o.sums != "" && o.seed == 0 {
-		file, err := figures.Read(o.sums)
-		if err != nil {
-			fmt.Fprintln(stderr, "sim:", err)
-			return 2
-		}
-		o.seed = 1 + uint64(file.Sums()["seeds"])
-	}
-	if o.sums != "" || o.last != "" {
-		figures.Commit() // record the commit now, before HEAD can move
-	}
-	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
-	defer stop()
-	return o.runSeeds(ctx, stdout, stderr)
-}
-
-// runSeeds simulates many seeds in parallel, and reports and saves their sums.
+// runSeeds simulates many seeds in parallel, and reports their sums.
 func (o *options) runSeeds(ctx context.Context, stdout, stderr io.Writer) int {
 	reported := 0
 	runner := sim.Swarm{First: max(1, o.seed), Seeds: o.seeds, Workers: o.workers, Draw: o.scenarioFor,
@@ -232,9 +198,8 @@ func (o *options) runSeeds(ctx context.Context, stdout, stderr io.Writer) int {
 		}
 		reported = len(s.Failures)
 	}
-	begun := time.Now()
 	if o.length > 0 {
-		runner.Until = begun.Add(o.length)
+		runner.Until = time.Now().Add(o.length)
 	}
 	sums := runner.Run(ctx)
 	code := o.report(sums, stdout, stderr)
@@ -242,44 +207,11 @@ func (o *options) runSeeds(ctx context.Context, stdout, stderr io.Writer) int {
 		fmt.Fprintf(stderr, "it took %.1f s, and -within demands %v at most\n", sums.Elapsed.Seconds(), o.within)
 		code = 1
 	}
-	interrupted := ctx.Err() != nil
-	if interrupted {
+	if ctx.Err() != nil {
 		fmt.Fprintf(stderr, "interrupted after %d seeds, from %d on\n", sums.Seeds, runner.First)
 		code = 1
 	}
-	if err := o.saveSums(sums, runner.First, begun, interrupted, stdout); err != nil {
-		fmt.Fprintln(stderr, "sim:", err)
-		return 1
-	}
 	return code
-}
-
-// saveSums records this run, called a leg, in the file of -sums or -last, unless too little happened to prove anything.
-// An interrupted leg is permanently marked as such.
-func (o *options) saveSums(sums sim.Sums, first uint64, begun time.Time, interrupted bool, stdout io.Writer) error {
-	if o.sums == "" && o.last == "" || sums.Seeds == 0 || sums.Enough() != nil {
-		return nil
-	}
-	record := figures.NewLeg(begun)
-	record.Sums = sums.Named()
-	if interrupted {
-		record.Notes = map[string]string{fmt.Sprintf("the leg from seed %d on",
-			first): fmt.Sprintf("was interrupted after %d seeds", sums.Seeds)}
-	}
-	save, path, test := figures.Add, o.sums, "simulation"
-	if o.machines {
-		test += " of machines"
-	} else if o.packs {
-		test += " with packs"
-	}
-	if o.last != "" {
-		save, path, test = figures.Replace, o.last, test+", short"
-	}
-	file, err := save(path, test, record)
-	if err == nil {
-		file.Print(stdout)
-	}
-	return err
 }
 
 // report prints what happened, and returns the exit code.

@@ -5,12 +5,10 @@ package main
 import (
 	"bytes"
 	"context"
-	"path/filepath"
 	"strings"
 	"testing"
 	"time"
 
-	"paxos/internal/base/figures"
 	"paxos/internal/sim"
 )
 
@@ -22,15 +20,12 @@ func runCommand(args ...string) (code int, output string) {
 
 func TestWrongUsageIsExitCode2(t *testing.T) {
 	for why, args := range map[string][]string{
-		"there are only flags":        {"x"},
-		"draw different worlds":       {"-seed", "1", "-members", "-machines"},
-		"is needed":                   {},
-		"must not be negative":        {"-seeds", "3", "-within", "-1s"},
-		"-within are for many seeds":  {"-seed", "3", "-within", "1s"},
-		"-sums, -last and -within":    {"-seed", "3", "-last", "x"},
-		"give one of them":            {"-seeds", "3", "-last", "x", "-sums", "y"},
-		"-sums chooses the seeds":     {"-seeds", "3", "-seed", "2", "-sums", "y"},
-		"at most; long runs are many": {"-for", "2h"},
+		"there are only flags":      {"x"},
+		"draw different worlds":     {"-seed", "1", "-members", "-machines"},
+		"is needed":                 {},
+		"must not be negative":      {"-seeds", "3", "-within", "-1s"},
+		"-within is for many seeds": {"-seed", "3", "-within", "1s"},
+		"an hour at most":           {"-for", "2h"},
 	} {
 		if code, output := runCommand(args...); code != 2 || !strings.Contains(output, why) {
 			t.Errorf("%v: exit code %d, %q, which should say %q", args, code, output, why)
@@ -65,37 +60,14 @@ func TestRunThatTimesOutDoesNotPass(t *testing.T) {
 	}
 }
 
-// Both flags save a run's counts in a file, in which each run is one "leg". -last replaces the saved run, and -sums
-// adds to the saved runs.
-func TestLastReplacesAndSumsAccumulates(t *testing.T) {
-	last, sums := filepath.Join(t.TempDir(), "last.json"), filepath.Join(t.TempDir(), "sums.json")
-	for i, flag := range []string{"-last", "-last", "-sums", "-sums"} {
-		path := map[string]string{"-last": last, "-sums": sums}[flag]
-		if code, output := runCommand("-seeds", "2", flag, path); code != 0 {
-			t.Fatalf("run %d: exit code %d\n%s", i, code, output)
-		}
-	}
-	short, err := figures.Read(last)
-	long, err2 := figures.Read(sums)
-	if err != nil || err2 != nil || len(short.Legs) != 1 || short.Sums()["seeds"] != 2 || len(long.Legs) != 2 || long.Sums()["seeds"] != 4 || len(long.Notes()) != 0 {
-		t.Fatalf("%v, %v\n%+v\n%+v", err, err2, short, long)
-	}
-	if code, output := runCommand("-seeds", "2", "-last", sums); code != 1 ||
-		!strings.Contains(output, "name another file") {
-		t.Errorf("the file of another test: exit code %d\n%s", code, output)
-	}
-}
-
-func TestInterruptedRunIsMarked(t *testing.T) {
-	sums := filepath.Join(t.TempDir(), "sums.json")
+func TestInterruptedRunDoesNotPass(t *testing.T) {
 	ctx, cancel := context.WithCancel(t.Context())
 	var out, errs bytes.Buffer
-	o := options{workers: 1, seed: 7, length: time.Hour, sums: sums, output: "text"}
+	o := options{workers: 1, seed: 7, length: time.Hour, output: "text"}
 	// The test interrupts the run at its first line of progress.
 	code := o.runSeeds(ctx, &out, cancelOnWrite{&errs, cancel})
-	file, err := figures.Read(sums)
-	if code != 1 || err != nil || len(file.Legs) != 1 || !strings.Contains(file.Notes()["the leg from seed 7 on"], "was interrupted after") || !strings.Contains(errs.String(), "interrupted after") {
-		t.Errorf("exit code %d, %v\n%+v\n%s", code, err, file, &errs)
+	if code != 1 || !strings.Contains(errs.String(), "interrupted after") {
+		t.Errorf("exit code %d\n%s", code, &errs)
 	}
 }
 

@@ -3,8 +3,6 @@ package members
 import (
 	"fmt"
 	"io"
-
-	"paxos/internal/base/figures"
 )
 
 // These are the numbers of random walks in each space that is too large to search.
@@ -33,7 +31,7 @@ func Run(out io.Writer, short bool) bool {
 			sum, unit = &steps, "random steps"
 		}
 		*sum += int64(r.states)
-		fmt.Fprintf(out, "%-44s %10s %s\n", s.name, figures.Grouped(int64(r.states)), unit)
+		fmt.Fprintf(out, "%-44s %10d %s\n", s.name, r.states, unit)
 		if r.violation != "" {
 			ok = false
 			fmt.Fprintf(out, "VIOLATION: %v", r)
@@ -54,8 +52,8 @@ func Run(out io.Writer, short bool) bool {
 			fmt.Fprintf(out, "planted %s: found in %d steps\n", s.name, len(r.trace))
 		}
 	}
-	fmt.Fprintf(out, "in all: %s states, %s random steps, %d of %d planted bugs found\n",
-		figures.Grouped(states), figures.Grouped(steps), found, len(planted))
+	fmt.Fprintf(out, "in all: %d states, %d random steps, %d of %d planted bugs found\n",
+		states, steps, found, len(planted))
 	return ok
 }
 
