@@ -136,6 +136,8 @@ func TestAmbiguousClusterSelectionStopsEveryCommand(t *testing.T) {
 		{"", "PAXOS_CONTEXT=prod", "", ExitUsage, `no context "prod"`},
 		{"", "PAXOS_CONTEXT=prod PAXOS_DATA=paxos-data", "", ExitUsage, "cannot be combined"},
 		{"", "PAXOS_ENDPIONTS=x", "", ExitUsage, "may name another cluster"},
+		{"", "PAXOS_CNOTEXT=x", "", ExitUsage, "may name another cluster"},
+		{"", "PAXOS_CLIENT_ADDRESSES=x", "", ExitUsage, "may name another cluster"},
 		{"", "PAXOS_NAMESPACE=x", "--context=prod", ExitUsage, "may name another cluster"},
 		{"", "PAXOS_ACCEPTOR_ENDPOINTS=x", "", ExitUsage, "may name another cluster"},
 		{"acceptors", "", "--acceptors=", ExitUsage, "--acceptors"},
@@ -175,7 +177,6 @@ func checkNoCommandSucceeds(t *testing.T, flags string) {
 func TestStoppedClusterIsNotConfusedWithAnother(t *testing.T) {
 	s := startForeignServer(t)
 	checkNoCommandSucceeds(t, "--data=paxos-data")
-	t.Setenv("PAXOS_FOO", "names no cluster")
 	run(t.Context(), nil, "local", "status")
 	got := run(t.Context(), nil, "send", "v")
 	if n := s.requests.Load(); n > 0 || got.code != ExitUnavailable ||

@@ -29,7 +29,7 @@ func TestMisspeltVariableIsNamedAndNeverMeansPlainHTTP(t *testing.T) {
 	addr := startServer(t, kvPathHandler(&puts))
 	t.Setenv("PAXOS_TLS_CA_FILE", "ca.crt")
 	got := run(t.Context(), nil, "put", "k", "v", "--endpoints", addr)
-	if got.code != ExitUsage || len(puts) > 0 || !strings.Contains(got.stderr, "the nearest is PAXOS_TLS_CA)") {
+	if got.code != ExitUsage || len(puts) > 0 || !strings.Contains(got.stderr, "set $PAXOS_TLS_CA,") {
 		t.Errorf("%d puts: %+v", len(puts), got)
 	}
 	if got := run(t.Context(), nil, "put", "k", "v", "--endpoints", "http://"+addr); got.code != ExitOK {

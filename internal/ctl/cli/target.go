@@ -65,7 +65,11 @@ func (env *Env) resolveTarget(flags *pflag.FlagSet) error {
 		env.target.err = checkIgnoredVariables("CONTEXT")
 	}
 	if env.Kube.Enabled && !flags.Changed("namespace") {
-		env.target.err = cmp.Or(env.target.err, checkIgnoredVariables("NAMESPACE"))
+		for _, v := range storeconfig.UnknownVariables() {
+			if strings.Contains(strings.ToUpper(v.Name), "NAMESPACE") {
+				env.target.err = cmp.Or(env.target.err, ignoredVariableError(v.Name))
+			}
+		}
 	}
 	return nil
 }
@@ -94,44 +98,38 @@ func (env *Env) targetFromVariables(flags *pflag.FlagSet) error {
 	case len(env.proposers)+len(env.acceptors) > 0: // any node can list the others
 		t.endpoints = endpoints{list: slices.Concat(env.proposers, env.acceptors), source: "--proposers, --acceptors"}
 	case kubeAllowed:
-		return checkIgnoredVariables(addressVariablePattern + "|CONTEXT|NAMESPACE|KUBE")
+		return checkIgnoredVariables("ENDPOINTS|DATA|CONTEXT")
 	default:
-		return checkIgnoredVariables(addressVariablePattern)
+		return checkIgnoredVariables("ENDPOINTS|DATA")
 	}
 	return nil
 }
 
-// addressVariablePattern matches the names of variables that look as if they selected a cluster.
-const addressVariablePattern = "ENDPOINT|_DATA|_(URL|ADDR|HOST|SERVER)S?$"
-
-// checkIgnoredVariables is called before a default is used. It returns an error for an environment variable that was
-// probably meant to replace the default, but is empty, misspelt or insufficient. pattern is a regular expression for
-// the names of such variables.
+// checkIgnoredVariables is called before a default is used. It returns an error for an environment variable that may
+// have been meant to replace the default: any unknown one, and a known one that is empty or insufficient. pattern is a
+// regular expression for the names of the known ones.
 func checkIgnoredVariables(pattern string) error {
-	matches := regexp.MustCompile("(?i)" + pattern).MatchString
+	matches := regexp.MustCompile(pattern).MatchString
 	for _, name := range []string{"PAXOS_ENDPOINTS", "PAXOS_DATA", "PAXOS_CONTEXT"} {
 		if _, set := os.LookupEnv(name); set && matches(name) {
 			return emptyValueError("$" + name)
 		}
 	}
-	var unused []string
-	for _, v := range storeconfig.UnknownVariables() {
-		if matches(v.Name) || v.Similar && matches(v.Nearest) {
-			unused = append(unused, v.Name)
-		}
+	if unknown := storeconfig.UnknownVariables(); len(unknown) > 0 {
+		return ignoredVariableError(unknown[0].Name)
 	}
 	for _, role := range paxos.Roles() {
-		for _, suffix := range []string{"_ENDPOINTS", "_ADDRESSES"} {
-			if name := "PAXOS_" + strings.ToUpper(string(role)) + suffix; matches(name) && config.Variable(name) != "" {
-				unused = append(unused, name)
-			}
+		name := "PAXOS_" + strings.ToUpper(string(role)) + "_ENDPOINTS"
+		if matches(name) && config.Variable(name) != "" {
+			return ignoredVariableError(name)
 		}
 	}
-	if len(unused) == 0 {
-		return nil
-	}
+	return nil
+}
+
+func ignoredVariableError(name string) error {
 	return exit.Errorf(exit.Usage, "correct or unset it, or name the cluster with flags: see paxosctl --help",
-		"%+q may name another cluster than the default, but does not select it; nothing was changed", unused[0])
+		"%+q may name another cluster than the default, but does not select it; nothing was changed", name)
 }
 
 func emptyValueError(source string) error {
@@ -180,9 +178,6 @@ func (env *Env) locate() (p *Cluster, saved bool, err error) {
 	}
 	if saved || !t.data {
 		p.Local = c
-	}
-	if !saved && !t.data {
-		err = checkIgnoredVariables("_ADDRESSES") // variables that scripts set
 	}
 	return p, saved, err
 }

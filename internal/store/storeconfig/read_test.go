@@ -143,30 +143,35 @@ func TestDataPathCleanupNeverMissesAnExistingStore(t *testing.T) {
 	}
 }
 
-func TestUnknownVariableSuggestsTheClosestName(t *testing.T) {
-	for _, c := range []struct {
-		variable, nearest string
-		refused           bool
-	}{
-		{"PAXOS_DATA_DIR=secret", "PAXOS_DATA", false},
-		{"paxos_log_level=secret", "PAXOS_LOG_LEVEL", false},
-		{"\ufeffPAXOS_BIND=secret", "PAXOS_BIND", false},
-		{"export PAXOS_JOIN =secret", "PAXOS_JOIN", false},
-		{"PAXOS_MACHNIES=secret", "PAXOS_MACHINES", false},
-		{"PAXOS_ENDPOINT=secret", "PAXOS_ENDPOINTS", false},
-		{"PAXOS_LISTEN_PORT=6001", "PAXOS_LISTEN)", false},
-		{"PAXOS_LISTEN=secret", "PAXOS_BIND", false},
-		{"PAXOS_TLS=false", "PAXOS_TLS_CA", false},
-		{"PAXOS_TLS=true", "PAXOS_TLS_CA", true},
-		{"PAXOS_TLS_CERT_FILE=secret", "PAXOS_TLS_CERT", true},
-		{"PAXOS_TSL_KEY=secret", "PAXOS_TLS_KEY", true},
-		{"PAXOS_SSL_CERTIFICATE=secret", "PAXOS_TLS_CERT", true},
-		{"Paxos_Tls_Ca=secret", "PAXOS_TLS_CA", true},
-		{"PAXOS_GOSSIP_KEY=secret", "PAXOS_GOSSIP_KEY_FILE", true},
+func TestUnknownVariableStopsANodeOnlyIfItAsksForEncryption(t *testing.T) {
+	const warning, tls, gossip = "", "set PAXOS_TLS_CERT", "set PAXOS_GOSSIP_KEY_FILE"
+	for variable, wayOut := range map[string]string{
+		"PAXOS_DATA_DIR=secret":        warning,
+		"paxos_log_level=secret":       warning,
+		"\ufeffPAXOS_BIND=secret":      warning,
+		"export PAXOS_JOIN =secret":    warning,
+		"PAXOS_MACHNIES=secret":        warning,
+		"PAXOS_ENDPOINT=secret":        warning,
+		"PAXOS_LISTEN_PORT=6001":       warning,
+		"PAXOS_LISTEN=secret":          warning,
+		"PAXOS_MAX_KEY_COUNT=7":        warning, // as a newer release may have
+		"PAXOS_GOSSIP_INTERVAL=1s":     warning,
+		"PAXOS_CACHE_BYTES=7":          warning,
+		"PAXOS_TLS=false":              warning,
+		"PAXOS_TLS=true":               tls,
+		"PAXOS_TLS_CERT_FILE=secret":   tls,
+		"PAXOS_TSL_KEY=secret":         tls,
+		"PAXOS_TL_CERT=secret":         tls,
+		"PAXOS_SSL_CERTIFICATE=secret": tls,
+		"Paxos_Tls_Ca=secret":          tls,
+		"PAXOS_GOSSIP_KEY=secret":      gossip,
+		"PAXOS_GOSIP_KEY_FILE=secret":  gossip,
 	} {
-		t.Run(c.variable, func(t *testing.T) {
-			_, output, err := readMachine(t, []string{c.variable})
-			if (err != nil) != c.refused || !strings.Contains(output, c.nearest) || strings.Contains(output, "secret") {
+		t.Run(variable, func(t *testing.T) {
+			_, output, err := readMachine(t, []string{variable})
+			name, _, _ := strings.Cut(strings.TrimPrefix(variable, "\ufeff"), "=")
+			if (err == nil) != (wayOut == warning) || !strings.Contains(output, name) ||
+				!strings.Contains(output, wayOut) || strings.Contains(output, "secret") {
 				t.Errorf("error %v: %s", err, output)
 			}
 		})
