@@ -56,7 +56,12 @@ func certsMachine(pr *cli.Printer) *cobra.Command {
 }
 
 // splitMachines returns the entries of arguments that may each be a list of machines.
-func splitMachines(lists []string) []string { return config.SplitList(strings.Join(lists, "\n")) }
+func splitMachines(lists []string) (entries []string) {
+	for _, list := range lists {
+		entries = append(entries, config.SplitList(list)...)
+	}
+	return entries
+}
 
 // machineTemplates returns the name and the certificate template of each machine.
 func machineTemplates(cluster string, entries, hosts []string) (names []string, list []*x509.Certificate, _ error) {

@@ -1,8 +1,6 @@
 package cli
 
 import (
-	"os"
-
 	"github.com/spf13/pflag"
 
 	"paxos/internal/base/exit"
@@ -11,7 +9,7 @@ import (
 )
 
 // FromEnvironment returns the entries of a variable that holds a list.
-func FromEnvironment(name string) []string { return config.SplitList(os.Getenv(name)) }
+func FromEnvironment(name string) []string { return config.SplitList(config.Variable(name)) }
 
 // fileOf returns the file that a flag names. text is the flag's value. If it is empty, fileOf uses the flag's
 // environment variable.

@@ -116,8 +116,6 @@ func (r *reader) readFlag(set *pflag.FlagSet, f *pflag.Flag) error {
 	switch {
 	case f.Changed && f.Value.Type() != "string":
 		return nil // pflag has read it
-	case f.Value.Type() == "stringSlice":
-		value = in.Text
 	case f.Value.Type() == "bool":
 		value = cmp.Or(boolWords[strings.ToLower(value)], value)
 	case f.Name == "address":

@@ -1,8 +1,7 @@
 package config
 
 import (
-	"errors"
-	"net/netip"
+	"fmt"
 	"os"
 	"regexp"
 	"slices"
@@ -16,10 +15,10 @@ import (
 var quotes = [][2]string{{`"`, `"`}, {"'", "'"}, {"“", "”"}, {"‘", "’"}}
 
 var (
-	comment      = regexp.MustCompile(`(?m)(^|\s)#.*$`)
-	endComment   = regexp.MustCompile(`\s+#.*\s*$`)
-	continuation = regexp.MustCompile(`\\[ \t]*\r?\n`)
-	equalsSign   = regexp.MustCompile(`[ \t]*=[ \t]*`)
+	endComment = regexp.MustCompile(`\s+#.*\s*$`)
+	// notAnEntry matches the pieces that remain of a list in another syntax, or of one that was cut off: a quote, a
+	// comment, a backslash or a dash of YAML, half of NAME=HOST, and a bracket without its partner.
+	notAnEntry = regexp.MustCompile(`"|^['“‘#=]|['”’\\=]$|^-$|^[^\[]*\]|\[[^\]]*$`)
 )
 
 // isBlank reports whether r is white space or invisible, as a byte order mark is.
@@ -44,24 +43,9 @@ func trimVariable(value string) string { return Trim(endComment.ReplaceAllString
 // leave around it.
 func Variable(name string) string { return trimVariable(os.Getenv(name)) }
 
-// SplitList returns the entries of a list. Commas, semicolons, blanks and line ends separate them. The list may have
-// comments, and the brackets, quotes and dashes of JSON and YAML. A quote without its partner stays in its entry,
-// because it shows that the list was cut off.
-func SplitList(text string) (entries []string) {
-	text = Trim(comment.ReplaceAllString(Trim(continuation.ReplaceAllString(text, " ")), ""))
-	if rest, opens := strings.CutPrefix(text, "["); opens && strings.HasSuffix(rest, "]") {
-		first, _, _ := strings.Cut(rest, "]")
-		if _, err := netip.ParseAddr(first); err != nil {
-			text = strings.TrimSuffix(rest, "]")
-		}
-	}
-	separates := func(r rune) bool { return r == ',' || r == ';' || isBlank(r) }
-	for _, entry := range strings.FieldsFunc(equalsSign.ReplaceAllString(text, "="), separates) {
-		if entry = Trim(entry); entry != "" && entry != "-" {
-			entries = append(entries, entry)
-		}
-	}
-	return entries
+// SplitList returns the entries of a list. Commas, semicolons, blanks and line ends separate them.
+func SplitList(text string) []string {
+	return strings.FieldsFunc(Trim(text), func(r rune) bool { return r == ',' || r == ';' || isBlank(r) })
 }
 
 // listValue is a flag's list, read by SplitList. pflag alone reads one line of CSV, and drops the other lines.
@@ -71,10 +55,11 @@ type listValue struct {
 }
 
 func (l listValue) Set(text string) error {
-	list := strings.Join(SplitList(text), ",")
-	if strings.Contains(list, `"`) {
-		return errors.New("a quote is not closed, or is inside an entry; in an env file, write the list on one line")
+	entries := SplitList(text)
+	if i := slices.IndexFunc(entries, notAnEntry.MatchString); i >= 0 {
+		return fmt.Errorf("%q is not an entry: write the list on one line, as a,b,c", entries[i])
 	}
+	list := strings.Join(entries, ",")
 	if l.keywords {
 		list = strings.ToLower(list)
 	}

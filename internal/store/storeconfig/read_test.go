@@ -12,7 +12,6 @@ import (
 	"github.com/spf13/pflag"
 
 	"paxos/internal/base/network"
-	"paxos/internal/node/config"
 	"paxos/internal/store/storeconfig"
 	"paxos/paxos"
 	"paxos/test/support/memnet"
@@ -51,8 +50,7 @@ func TestListsAreReadWithAnySeparator(t *testing.T) {
 	const a, b, c = "m1=10.0.0.1", "m2=10.0.0.2", "m3=[fd00::3]"
 	for _, format := range []string{
 		"%s\n%s\n%s\n", "%s,\r\n%s,\r\n%s\r\n", "%s\r%s\r%s", "\n  %s\n\n  %s\n  %s", "%s %s\t%s", "%s; %s; %s;",
-		"\ufeff%s,\u00a0%s,%s", `"%s,%s,%s"`, "'%s %s %s'\r", `"%s","%s","%s"`, `["%s", "%s", "%s"]`, "[%s, %s, %s]",
-		"- %s\n- %s\n- %s", "%s,\\\n%s,\\\n%s", "# ours\n%s # first\n%s\n#m4=10.0.0.4\n%s", `"%s,%s,%s" # all`,
+		"\ufeff%s,\u00a0%s,%s", `"%s,%s,%s"`, "'%s %s %s'\r",
 	} {
 		list := fmt.Sprintf(format, a, b, c)
 		for _, args := range [][]string{nil, {"--machines", list}} {
@@ -62,11 +60,21 @@ func TestListsAreReadWithAnySeparator(t *testing.T) {
 			}
 		}
 	}
-	for list, want := range map[string]string{
-		"m1 = a, m2 =b": "m1=a m2=b", "[::1]": "[::1]", "[::1]:1,[::2]": "[::1]:1 [::2]",
+	_, output, err := readMachine(t, []string{`PAXOS_MACHINES="m1=10.0.0.1,m2=a" # all`, "PAXOS_JOIN=[::1]:1,[::2]"})
+	if err != nil {
+		t.Error(output)
+	}
+}
+
+func TestListInAnotherSyntaxIsRefused(t *testing.T) {
+	for _, list := range []string{
+		`"a","b"`, `'a' 'b'`, `["a", "b"]`, "[a, b]", "- a\n- b", "a,\\\nb", "# ours\na", "a\n#b\nc", "a = b", `"a,`,
 	} {
-		if got := strings.Join(config.SplitList(list), " "); got != want {
-			t.Errorf("%q is read as %q, want %q", list, got, want)
+		for _, args := range [][]string{nil, {"--hosts", list}} {
+			_, output, err := readMachine(t, []string{"PAXOS_HOSTS=" + list}, args...)
+			if err == nil || !strings.Contains(output, "is not an entry: write the list on one line") {
+				t.Errorf("%q, flags %q: error %v: %s", list, args, err, output)
+			}
 		}
 	}
 }
