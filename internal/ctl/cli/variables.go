@@ -18,12 +18,9 @@ func fileOf(flag, text string) string { return config.InputOf(flag, text, text !
 // resolveData finds the directory of the local cluster.
 func (env *Env) resolveData(flags *pflag.FlagSet) error {
 	env.DataGiven = flags.Changed("data")
-	dir, warning, err := config.InputOf("data", env.Data, env.DataGiven).Directory()
+	dir, err := config.InputOf("data", env.Data, env.DataGiven).Directory()
 	if err != nil {
 		return exit.Usagef("%w", err)
-	}
-	if warning != "" {
-		env.Warn("warning: %s", warning)
 	}
 	if dir != "" {
 		env.Data = dir

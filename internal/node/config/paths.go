@@ -54,34 +54,37 @@ func exists(path string) bool {
 	return err == nil
 }
 
-// Directory returns the name of a data directory, and a warning or "". Normally that name is the cleaned text. But
-// older releases used the raw text, so existing data may be in a directory whose name ends with a carriage return. If
-// only that directory has data, Directory returns it with a warning. If both have data, it returns an error. It also
-// refuses a directory without data whose name looks mistyped.
-func (in Input) Directory() (dir, warning string, err error) {
+// Directory returns the name of a data directory, which is always the cleaned text. Older releases used the raw text,
+// so data may be in a directory whose name has quotes or ends with a carriage return. Directory refuses to pass over
+// such data. It also refuses a directory without data whose name looks mistyped.
+func (in Input) Directory() (string, error) {
 	cleaned := in.path()
 	switch literal := in.Text != cleaned && hasData(in.Text); {
 	case literal && hasData(cleaned):
-		return "", "", fmt.Errorf("%s: both %q and %q have data, and neither was changed: give the directory that "+
+		return "", fmt.Errorf("%s: both %q and %q have data, and neither was changed: give the directory that "+
 			"you want a plain name, and set %s to exactly that name", in.Source, in.Text, cleaned, in.Source)
 	case literal:
-		return in.Text, fmt.Sprintf("%s: using %q, because the data is there and not in %q; rename the directory "+
-			"while nothing runs in it", in.Source, in.Text, cleaned), nil
+		return "", in.misnamedError(in.Text)
 	case cleaned == "" || hasData(cleaned):
-		return cleaned, "", nil
+		return cleaned, nil
 	case strings.HasPrefix(cleaned, "$"):
-		return "", "", fmt.Errorf("%s: %q begins with a variable that nothing has expanded: write the path in full",
+		return "", fmt.Errorf("%s: %q begins with a variable that nothing has expanded: write the path in full",
 			in.Source, cleaned)
 	case in.Value() != Trim(in.Text):
-		return "", "", fmt.Errorf("%s: %q may end with a comment: put the comment on its own line, or use the flag "+
+		return "", fmt.Errorf("%s: %q may end with a comment: put the comment on its own line, or use the flag "+
 			"for a name with #", in.Source, in.Text)
 	}
 	if misnamed := findMisnamedDir(cleaned); misnamed != "" {
-		return "", "", fmt.Errorf("%s: %q has no data, but %q has; nothing was changed: to use that data, "+
-			"run mv %s/* %s, after creating that directory if it is missing",
-			in.Source, cleaned, misnamed, human.Quote(misnamed), human.Quote(cleaned+"/"))
+		return "", in.misnamedError(misnamed)
 	}
-	return cleaned, "", nil
+	return cleaned, nil
+}
+
+// misnamedError says how to move the data from the directory misnamed to the one that the setting names.
+func (in Input) misnamedError(misnamed string) error {
+	dir := human.Quote(in.path())
+	return fmt.Errorf("%s: %q has no data, but %q has; nothing was changed: while nothing runs there, "+
+		"run mkdir -p %s && mv %s/* %[4]s", in.Source, in.path(), misnamed, dir, human.Quote(misnamed))
 }
 
 // hasData reports whether dir holds more than a new volume or home directory does. It ignores a subdirectory whose name

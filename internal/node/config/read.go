@@ -123,13 +123,11 @@ func (r *reader) readFlag(set *pflag.FlagSet, f *pflag.Flag) error {
 	case f.Annotations[fileAnnotation] != nil:
 		value = in.File()
 	case slices.Contains(directoryFlags, f.Name):
-		dir, warning, err := in.Directory()
+		dir, err := in.Directory()
 		if err != nil {
 			return err
 		}
-		if value = dir; warning != "" {
-			r.warnf("%s", warning)
-		}
+		value = dir
 	case f.Name == "cluster-name" && value != in.Text:
 		// Nodes of the previous release use the raw text as their gossip label. The flag keeps it, to allow an upgrade.
 		if f.Changed {
