@@ -45,10 +45,10 @@ parse() {
       -h | --help) HELP=yes ;;
       --yes) YES=yes ;;
       --kube | --kind | --minikube) kube_option "$option" yes ;;
-      --cluster=* | --context=* | --via=* | --lang=* | --keep=* | --check=* | --seconds=* | --writers=*)
+      --cluster=* | --context=* | --lang=* | --keep=* | --check=* | --seconds=* | --writers=*)
         set -- "${option%%=*}" "${option#*=}" "$@"
         ;;
-      --cluster | --context | --via | --lang | --keep | --check | --seconds | --writers)
+      --cluster | --context | --lang | --keep | --check | --seconds | --writers)
         (($# > 0)) || { text an.argument; usage usage.argument "$option" "$REPLY"; }
         assign "$option" "$1"
         shift
@@ -68,7 +68,7 @@ parse() {
 assign() {
   printable "${2::200}"
   case $1 in
-    --cluster | --context | --via) kube_option "$1" "$2" ;;
+    --cluster | --context) kube_option "$1" "$2" ;;
     --lang) LANGUAGE=$2 ;;
     --seconds)
       [[ $2 =~ ^[0-9]{1,4}$ ]] || usage usage.number "$1" "$REPLY"

@@ -44,11 +44,11 @@ parse() {
       --kube | --kind | --minikube) kube_option "$option" yes ;;
       --kubectl-logs) KUBE=yes POD_LOGS=yes ;;
       -h | --help) HELP=yes ;;
-      --interval=* | --last=* | --lang=* | --cluster=* | --context=* | --via=*)
+      --interval=* | --last=* | --lang=* | --cluster=* | --context=*)
         set -- "${option%%=*}" "${option#*=}" "$@"
         continue
         ;;
-      --interval | --last | --lang | --cluster | --context | --via)
+      --interval | --last | --lang | --cluster | --context)
         (($# > 0)) || { text an.argument; usage usage.argument "$option" "$REPLY"; }
         shown "$1"
         case $option in

@@ -48,11 +48,11 @@ parse() {
       --stdin) STDIN=yes ;;
       --kube | --kind | --minikube) kube_option "$option" yes ;;
       --client=* | --proposer=* | --key=* | --timeout=* | --slot=* | --from=* | --limit=* | --lang=* | \
-        --consistency=* | --max-age=* | --session-token=* | --cluster=* | --context=* | --via=*)
+        --consistency=* | --max-age=* | --session-token=* | --cluster=* | --context=*)
         assign "${option%%=*}" "${option#*=}"
         ;;
       --client | --proposer | --key | --timeout | --slot | --from | --limit | --lang | \
-        --consistency | --max-age | --session-token | --cluster | --context | --via)
+        --consistency | --max-age | --session-token | --cluster | --context)
         (($# > 0)) || { text an.argument; usage usage.argument "$option" "$REPLY"; }
         assign "$option" "$1"
         shift

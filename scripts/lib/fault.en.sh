@@ -90,7 +90,6 @@ By default all drills run, in this order. A missed bound is reported; a drill
 fails if it takes more than five times the bound. On machines an acceptor takes
 its whole pod along.
 
-  --via WAY             has no effect; paxosctl chooses the way to the nodes
   --seconds N           how long a fault lasts (default: 5)
   --writers N           concurrent writers (default: 4)
   --yes                 do not ask, in any context

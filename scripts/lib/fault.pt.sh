@@ -90,7 +90,6 @@ learner tem.
 Sem nenhum: todos estes, nesta ordem. Um limite ultrapassado é dito; ultrapassado
 cinco vezes, é uma falha. Em máquinas, um acceptor leva junto o seu pod inteiro.
 
-  --via CAMINHO         não tem efeito; o paxosctl escolhe o caminho até os nós
   --seconds N           quanto dura uma falha (padrão: 5)
   --writers N           quantos escrevem ao mesmo tempo (padrão: 4)
   --yes                 não pergunta, seja qual for o contexto

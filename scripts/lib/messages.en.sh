@@ -21,6 +21,7 @@ sentence target.several 'minikube has several profiles (%s): name one with --con
 sentence target.stopped 'The %s cluster "%s" is stopped. To start it: %s'
 sentence target.nocontext 'the cluster exists, but the kubeconfig has no context "%s". To add it: %s'
 sentence target.empty '%s is empty, so it is unclear which cluster is meant: give it a value, or unset it'
+sentence target.addresses 'PAXOS_CLIENT_ADDRESSES is not read: unset it, and set PAXOS_ENDPOINTS=host:port,host:port'
 sentence target.unused '%s may name another cluster than the default, but does not select it: correct or unset it (see --help)'
 sentence local.none 'No local cluster answers either.'
 sentence kube.used 'Kubernetes: context %s, namespace %s'
@@ -38,7 +39,6 @@ sentence usage.extra 'unexpected argument "%s"; a value with spaces needs quotes
 sentence usage.stray 'unexpected argument "%s" (see --help)'
 sentence usage.both 'give the value as an argument or with --stdin, not both'
 sentence usage.consistency '"%s" is not a consistency level: use linearizable, session, bounded or stale'
-sentence usage.via '--via: "%s" is not nodeport, proxy or forward'
 sentence a.value 'a value'
 sentence a.key 'a key'
 sentence a.pair 'a key and a value'
@@ -143,11 +143,10 @@ Options:
   --max-age DURATION    with bounded: the maximum age (default: 1s)
   --session-token TEXT  with session: an earlier token; the menu keeps that of its last write
   --kube                nodes on Kubernetes, whatever addresses are set
-  --via WAY             the same as --kube; paxosctl chooses the way to the nodes
   --lang en|pt          language (default: from the locale, else en)
   --                    end of options; what follows may begin with a hyphen
 
-Which cluster: $PAXOS_CLIENT_ADDRESSES ("host:port http://…"), $PAXOS_ENDPOINTS or
+Which cluster: $PAXOS_ENDPOINTS ("host:port,http://…") or
 the local cluster in $PAXOS_DATA; else Kubernetes, if $PAXOS_CONTEXT is set; else a
 running cluster in ./paxos-data; else the Kubernetes cluster (see below), if it has
 nodes; else the usual ports of this computer.
@@ -172,7 +171,6 @@ Shows the protocol events of the nodes (/view-logs) as they happen, each once.
                         %s
   --kubectl-logs        also the pods'\'' own logs, each line marked; Kubernetes only
   --kube                nodes on Kubernetes, whatever addresses are set
-  --via WAY             the same as --kube; paxosctl chooses the way to the nodes
   --lang en|pt          language (default: from the locale, else en)
 
 The cluster is chosen as in paxos-client.sh. paxosctl logs prints the events, in English.

@@ -22,6 +22,7 @@ sentence target.several 'o minikube tem vários perfis (%s): indique um com --co
 sentence target.stopped 'O cluster %s "%s" está parado. Para iniciá-lo: %s'
 sentence target.nocontext 'o cluster existe, mas o kubeconfig não tem o contexto "%s". Para adicioná-lo: %s'
 sentence target.empty '%s está vazia, e não se sabe qual é o cluster: dê-lhe um valor, ou remova-a'
+sentence target.addresses 'PAXOS_CLIENT_ADDRESSES não é lida: remova-a e defina PAXOS_ENDPOINTS=host:porta,host:porta'
 sentence target.unused '%s pode indicar um cluster diferente do padrão, mas não o seleciona: corrija-a ou remova-a (veja --help)'
 sentence local.none 'Nenhum cluster local responde tampouco.'
 sentence kube.used 'Kubernetes: contexto %s, namespace %s'
@@ -39,7 +40,6 @@ sentence usage.extra 'argumento inesperado "%s"; um valor com espaços precisa d
 sentence usage.stray 'argumento inesperado "%s" (veja --help)'
 sentence usage.both 'dê o valor como argumento ou com --stdin, não os dois'
 sentence usage.consistency '"%s" não é uma consistência: linearizable, session, bounded ou stale'
-sentence usage.via '--via: "%s" não é um caminho: nodeport, proxy ou forward'
 sentence a.value 'um valor'
 sentence a.key 'uma chave'
 sentence a.pair 'uma chave e um valor'
@@ -144,11 +144,10 @@ Opções:
   --max-age DURAÇÃO     com bounded: a idade máxima (padrão: 1s)
   --session-token TEXTO com session: um token anterior; o menu guarda o da sua última escrita
   --kube                nós no Kubernetes, sejam quais forem os endereços definidos
-  --via CAMINHO         o mesmo que --kube; o paxosctl escolhe o caminho até os nós
   --lang en|pt          idioma; por padrão o da localidade, se existir
   --                    o que segue não é opção, nem com hífen
 
-Qual cluster: $PAXOS_CLIENT_ADDRESSES ("host:porta http://…"), $PAXOS_ENDPOINTS ou o
+Qual cluster: $PAXOS_ENDPOINTS ("host:porta,http://…") ou o
 cluster local em $PAXOS_DATA; senão o Kubernetes, se $PAXOS_CONTEXT está definida; senão
 um cluster em execução em ./paxos-data; senão o cluster Kubernetes (veja abaixo), se ele
 tem nós; senão as portas de costume deste computador.
@@ -173,7 +172,6 @@ Mostra os eventos do protocolo dos nós (/view-logs) como acontecem, cada um uma
                         %s
   --kubectl-logs        também os logs dos próprios pods, cada linha marcada; só no Kubernetes
   --kube                nós no Kubernetes, sejam quais forem os endereços definidos
-  --via CAMINHO         o mesmo que --kube; o paxosctl escolhe o caminho até os nós
   --lang en|pt          idioma; por padrão o da localidade, se existir
 
 O cluster é escolhido como no paxos-client.sh. O paxosctl logs imprime os eventos, em inglês.

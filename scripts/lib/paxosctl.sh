@@ -25,10 +25,6 @@ ctl_exec() {
 
 # kube_option OPTION VALUE takes one of the options that ask for Kubernetes.
 kube_option() {
-  if [[ $1 == --via ]]; then
-    shown "$2"
-    [[ $2 == nodeport || $2 == proxy || $2 == forward ]] || usage usage.via "$REPLY"
-  fi
   target_option "$1" "$2"
   KUBE=yes
 }
@@ -36,12 +32,12 @@ kube_option() {
 # cluster_find chooses the cluster, in the order that the menu's help gives, and then its paxosctl. WORK must be a
 # private directory. It complains, and returns 2 if the choice is unclear, or 1 if something is missing.
 cluster_find() {
-  local data=${PAXOS_DATA:-paxos-data} endpoints
-  endpoints=$(_client_addresses)
+  local data=${PAXOS_DATA:-paxos-data}
   if [[ -n $KUBE ]]; then
     _kube_find || return
-  elif [[ -n $endpoints ]]; then
-    _PLACE=--endpoints=$endpoints
+  elif [[ -n ${PAXOS_CLIENT_ADDRESSES-} ]]; then
+    complain target.addresses
+    return 2
   elif [[ -n ${PAXOS_ENDPOINTS-}${PAXOS_DATA-} ]]; then
     : # paxosctl reads them
   elif [[ -n ${PAXOS_CONTEXT-} ]]; then
@@ -51,12 +47,6 @@ cluster_find() {
     _local_runs "$data" || _kube_guess || return
   fi
   _paxosctl_choose "$data" || { complain paxosctl.missing; return 1; }
-}
-
-# _client_addresses prints PAXOS_CLIENT_ADDRESSES as paxosctl's --endpoints: with commas, and without names.
-_client_addresses() {
-  printf '%s\n' "${PAXOS_CLIENT_ADDRESSES-}" | awk -F '[ \t,]+' '
-    { for (i = 1; i <= NF; i++) if ($i != "") { sub(/^[A-Za-z0-9-]+=/, "", $i); printf "%s%s", n++ ? "," : "", $i } }'
 }
 
 # _local_runs DIRECTORY succeeds if a process of the local cluster in it runs.

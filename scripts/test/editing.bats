@@ -163,7 +163,7 @@ quit() {
 }
 
 @test "Ctrl-D ends the client's menu, and Ctrl-C ends it with 130" {
-  local client="PAXOS_CLIENT_ADDRESSES=127.0.0.1:1 \"\$CLIENT\""
+  local client="PAXOS_ENDPOINTS=127.0.0.1:1 \"\$CLIENT\""
   start "$client"
   answer 'Choose: ' '\x04'
   ends_with 0
@@ -176,7 +176,7 @@ quit() {
 }
 
 @test "SIGTERM at a prompt ends the client with 143" {
-  start "PAXOS_CLIENT_ADDRESSES=127.0.0.1:1 bash -c 'echo \$\$ >pid; exec \"\$CLIENT\"'"
+  start "PAXOS_ENDPOINTS=127.0.0.1:1 bash -c 'echo \$\$ >pid; exec \"\$CLIENT\"'"
   answer 'Choose: ' 'half'
   answer 'half' ''
   kill "$(<pid)"

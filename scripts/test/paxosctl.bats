@@ -4,7 +4,6 @@
 setup() {
   load kube
   world
-  unset PAXOS_CLIENT_ADDRESSES
   cd "$BATS_TEST_TMPDIR" || return
   echo service/client1 >"$WORLD/services"
   # docker and go copy this program. It notes its name, its arguments and its input.

@@ -25,7 +25,7 @@ func scriptWithFakeService(t *testing.T, answers ...http.HandlerFunc) script {
 		n++
 	}))
 	t.Cleanup(server.Close)
-	return script{name: "paxos-client.sh", env: []string{"PAXOS_CLIENT_ADDRESSES=client1=" + server.URL}}
+	return script{name: "paxos-client.sh", env: []string{"PAXOS_ENDPOINTS=" + server.URL}}
 }
 
 // respondWith returns a handler that answers with a status and a body.
@@ -88,7 +88,7 @@ func TestSendReportsAppliedRefusedOrUnknown(t *testing.T) {
 		s.run(t, "--timeout", "1", "--lang", "pt", "send", "v").want(t, 6, "DESCONHECIDO")
 	})
 	t.Run("nobody there", func(t *testing.T) {
-		s := script{name: "paxos-client.sh", env: []string{"PAXOS_CLIENT_ADDRESSES=" + ports.Closed(t)}}
+		s := script{name: "paxos-client.sh", env: []string{"PAXOS_ENDPOINTS=" + ports.Closed(t)}}
 		s.run(t, "send", "v").want(t, 5, "Not applied: ", "connection refused")
 		s.run(t, "--lang", "pt", "read").want(t, 5, "Indisponível:", "connection refused")
 		for _, choice := range []string{"clients", "status", "leader", "system"} {

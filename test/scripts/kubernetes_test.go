@@ -31,9 +31,9 @@ func TestScriptsChooseKubernetesOrAddresses(t *testing.T) {
 		{[]string{data}, nil, 0, usesAddresses},
 		{[]string{data, "PAXOS_CONTEXT=kind-paxos"}, nil, 2, "cannot be combined"},
 		{[]string{endpoints, "PAXOS_CONTEXT=kind-paxos"}, nil, 0, usesAddresses},
-		{append(clusterEnv(c), "PAXOS_CONTEXT=kind-paxos"), nil, 0, usesAddresses},
 		{clusterEnv(c), []string{"--kube"}, 0, usesKubernetes},
-		{clusterEnv(c), []string{"--via", "forward"}, 0, usesKubernetes},
+		{[]string{"PAXOS_CLIENT_ADDRESSES=x"}, nil, 2, "set PAXOS_ENDPOINTS"},
+		{[]string{data, "PAXOS_CLIENT_ADDRESSES=x"}, nil, 2, "set PAXOS_ENDPOINTS"},
 		{[]string{data + "x"}, nil, 3, "there is no local cluster in"},
 		{[]string{"PAXOS_ENDPOINTS="}, nil, 2, "PAXOS_ENDPOINTS is empty"},
 		{[]string{"PAXOS_ENDPOINT=x"}, nil, 2, "may name another cluster"},
@@ -41,7 +41,7 @@ func TestScriptsChooseKubernetesOrAddresses(t *testing.T) {
 		{[]string{"PAXOS_CONTEXT=nowhere"}, nil, 2, "nowhere"},
 		{nil, []string{"--context=\x1b[31m"}, 2, `\u001b[31m`},
 		{nil, []string{"--context", "-x"}, 2, "--context"},
-		{nil, []string{"--via", "exec"}, 2, "nodeport, proxy or forward"},
+		{nil, []string{"--via", "forward"}, 2, "--via"},
 	} {
 		for name, args := range map[string][]string{
 			"paxos-client.sh": {"clients"},

@@ -147,9 +147,9 @@ func skipWithoutBash(t *testing.T) {
 func clusterEnv(c *local.Cluster) []string {
 	var list []string
 	for _, n := range c.NodesWithRole(paxos.ClientRole) {
-		list = append(list, string(n.ID)+"="+n.Address)
+		list = append(list, n.Address)
 	}
-	return []string{"PAXOS_CLIENT_ADDRESSES=" + strings.Join(list, " ")}
+	return []string{"PAXOS_ENDPOINTS=" + strings.Join(list, ",")}
 }
 
 // scriptResult is the exit code and the output of a script.
