@@ -62,14 +62,6 @@ func (v *View) readPlace(q Queue, name string, token Revision, deferred *Loads) 
 	return places
 }
 
-// EachToken visits the tokens of all places of a queue, not in their order.
-func (v *View) EachToken(q Queue, name string, visit func(token Revision)) {
-	v.each(q.Span(name), func(c *change) bool {
-		visit(c.create)
-		return true
-	})
-}
-
 // KeyAhead returns the key of the place just ahead of a token, or "" if there is none.
 func (v *View) KeyAhead(q Queue, name string, token Revision) string {
 	var ahead *change
