@@ -194,6 +194,8 @@ func (r *csvReader) truncatedColumn(row []string) string {
 	return cmp.Or(r.header[min(len(row), len(r.header)):]...)
 }
 
+func (r *csvReader) namesEncoding() bool { return r.has(encodingColumn) }
+
 func (r *csvReader) checkWhole() error {
 	if r.headerIsOpen {
 		return newError(0, editedHint, "the file is cut off: it ends within the row that names the columns")

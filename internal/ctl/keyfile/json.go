@@ -32,9 +32,9 @@ type jsonReader struct {
 	hasValue         bool // some entry of etcd's dump had a value
 	lastLine         int  // the line of the last object
 	asText           bool // the caller asked for JSONLines
-	hasTextMark      bool // a line ends with a space (textMark), which says that the values are not base64
-	// looksLikeExport is set if the file begins like the output of a Writer.
-	looksLikeExport bool
+	// isExport is set if a line has the field "first" or "last", or ends with a space. With that space, releases 3 to
+	// 6 marked an export whose values look like base64.
+	isExport bool
 	// openExports is the number of lines with the field "first", minus the number with "last". It is a count because
 	// users may concatenate or sort exports.
 	openExports int
@@ -49,7 +49,7 @@ var listPrefix = regexp.MustCompile(`^\s*\{\s*` +
 func newJSONReader(body *bufio.Reader, given Format) *jsonReader {
 	r := &jsonReader{objects: jsonlines.Reader{In: body, MaxBytes: maxEntryBytes, Noun: "key", Sized: true}}
 	head, _ := body.Peek(peekSize)
-	r.asText, r.looksLikeExport = given == JSONLines, bytes.HasPrefix(head, plainForms[0][0])
+	r.asText = given == JSONLines
 	if at := listPrefix.FindSubmatchIndex(head); at != nil {
 		if r.format, r.formatIsExplicit = JSONLines, true; string(head[at[2]:at[3]]) == "kvs" {
 			r.format = Etcd
@@ -97,7 +97,7 @@ func (r *jsonReader) next() (Entry, error) {
 		case len(bytes.TrimSpace(b)) == 0:
 			continue
 		}
-		r.hasTextMark = r.hasTextMark || bytes.HasSuffix(bytes.TrimRight(b, "\r"), []byte("}"+textMark))
+		r.isExport = r.isExport || bytes.HasSuffix(bytes.TrimRight(b, "\r"), []byte("} "))
 		b = bytes.TrimSuffix(bytes.TrimRight(b, jsonlines.Blanks), []byte(",")) // as in an array
 		r.lastLine = line
 		e, err := r.entry(b)
@@ -149,6 +149,8 @@ func (r *jsonReader) end(line int) error {
 	return io.EOF
 }
 
+func (r *jsonReader) namesEncoding() bool { return r.formatIsExplicit || r.isExport }
+
 func (r *jsonReader) checkWhole() error {
 	switch {
 	case r.openExports > 0:
@@ -195,6 +197,7 @@ type exportMarks struct {
 
 // noteMarks counts the export marks of o, and sets e.Leased if the key had a lease.
 func (r *jsonReader) noteMarks(o *jsonEntry, e *Entry) {
+	r.isExport = r.isExport || o.First || o.Last
 	if o.First {
 		r.openExports++
 	}

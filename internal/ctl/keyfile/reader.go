@@ -29,6 +29,8 @@ type entryReader interface {
 	next() (Entry, error)
 	// checkWhole returns an *Error if the file is an export that is not as it was written. Call it at the end.
 	checkWhole() error
+	// namesEncoding reports whether the form of the file says what is base64. Call it after the last key.
+	namesEncoding() bool
 }
 
 // editedHint is the way out for an export that has lost or gained keys.
@@ -84,30 +86,20 @@ func (r *Reader) Next() (Entry, error) {
 	return e, nil
 }
 
-// end returns io.EOF, or an error if the values were read as plain text but look like base64. There is no doubt if the
-// caller named the format, a CSV file has an encoding column, or the file has textMark, with which a Writer marks such
-// plain text. Earlier releases wrote no mark. So a file that looks like a Writer's output gets only a warning, because
-// its values are probably tokens or hashes. It still gets the error if much of it decodes to text.
+// end returns io.EOF, or an error if the file is incomplete, or may be in base64 although it was read as plain text.
 func (r *Reader) end() error {
 	if err := r.entries.checkWhole(); err != nil && !r.Edited {
 		return err
 	}
-	ambiguity, likelyFormat := r.detector.ambiguity()
-	lines, isJSON := r.entries.(*jsonReader)
-	rows, _ := r.entries.(*csvReader)
-	const asText = " decodes them; --format csv stores them unchanged"
-	switch {
-	case ambiguity == nil, isJSON && (lines.formatIsExplicit || lines.hasTextMark), !isJSON && rows.has(encodingColumn):
+	if r.entries.namesEncoding() {
 		return io.EOF
-	case isJSON && lines.looksLikeExport && !r.detector.mostlyText():
-		r.warning = ambiguity
-		return io.EOF
-	case !isJSON && likelyFormat == Etcd:
-		ambiguity.Hint = "an encoding column with base64-both" + asText
-	case !isJSON:
-		ambiguity.Hint = "an encoding column with base64" + asText
 	}
-	return ambiguity
+	doubt, refuse := r.detector.verdict(r.format)
+	if refuse {
+		return doubt
+	}
+	r.warning = doubt
+	return io.EOF
 }
 
 // Revision returns, after the last key, the highest revision in a dump of etcd. Other files have 0.
@@ -118,8 +110,8 @@ func (r *Reader) Revision() uint64 {
 	return 0
 }
 
-// Warning returns a warning if the values were read as plain text but look like base64, and otherwise nil. Call it
-// after the last key.
+// Warning returns a warning if the values were read as plain text but are all valid base64, and otherwise nil.
+// Call it after the last key.
 func (r *Reader) Warning() *Error { return r.warning }
 
 // detectFormat detects the format from the first character.

@@ -16,12 +16,10 @@ import (
 
 // Writer writes a file of keys.
 type Writer struct {
-	out         *bufio.Writer
-	rows        *csv.Writer // nil for JSON Lines
-	written     int         // keys, without pending
-	pending     *Entry      // the latest key, which waits until it is known whether it is the last one
-	detector    base64Detector
-	hasTextMark bool // a line ends with textMark, which tells a Reader that the values are not base64
+	out     *bufio.Writer
+	rows    *csv.Writer // nil for JSON Lines
+	written int         // keys, without pending
+	pending *Entry      // the latest key, which waits until it is known whether it is the last one
 }
 
 // NewWriter begins a file. The caller must call Flush after the last key.
@@ -74,8 +72,7 @@ func (w *Writer) writeRow(e *Entry, isLast bool) error {
 	return w.rows.Write(append(cells, numberCell(w.written, isLast)))
 }
 
-// writeLine writes a key in JSON Lines. A Reader refuses a file whose values all look like base64, because it may be an
-// excerpt of another store's dump. So the first line at which the file would look like that gets textMark.
+// writeLine writes a key in JSON Lines.
 func (w *Writer) writeLine(e *Entry, isLast bool) error {
 	line := struct {
 		Key         *string `json:"key,omitempty"`
@@ -92,14 +89,7 @@ func (w *Writer) writeLine(e *Entry, isLast bool) error {
 	} else {
 		line.ValueBase64 = []byte(e.Value)
 	}
-	text := jsonLine(line)
-	if !w.hasTextMark {
-		w.detector.add(e)
-		if ambiguity, _ := w.detector.ambiguity(); ambiguity != nil && w.detector.mostlyText() {
-			text, w.hasTextMark = append(text[:len(text)-1], textMark+"\n"...), true
-		}
-	}
-	_, err := w.out.Write(text)
+	_, err := w.out.Write(jsonLine(line))
 	return err
 }
 
