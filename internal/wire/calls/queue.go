@@ -57,7 +57,7 @@ func (s *Stream) schedule(batch bool) {
 		if s.length == 1 { // later requests do not extend the hold
 			s.holdTimer.Reset(BatchDelay(s.batched - s.length))
 		}
-	case s.calls.count == 1 && !s.writing && len(s.frames) < unitBytes:
+	case len(s.calls) == 1 && !s.writing && len(s.frames) < unitBytes:
 		s.flush() // a lone request is faster without another goroutine
 	default:
 		s.wakeWriter()
@@ -100,7 +100,7 @@ func (s *Stream) write() {
 func (s *Stream) flush() {
 	frames := s.frames
 	s.frames, s.length, s.urgent = s.spare[:0], 0, false
-	s.lastSent, s.writing = s.calls.last, true
+	s.lastSent, s.writing = s.lastID, true
 	s.mu.Unlock()
 	for rest := frames; len(rest) > 0; {
 		s.wrote.Store(true)

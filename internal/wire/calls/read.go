@@ -54,14 +54,13 @@ func (s *Stream) deliver(kind wire.Kind, content []byte) error {
 	r := codec.NewReader(content)
 	id := r.Uint("id")
 	s.mu.Lock()
-	found := s.calls.get(id)
-	if found == nil || id > s.lastSent {
-		// An unsent request stays in the table, so that its caller gets the error that ends the stream.
+	e, found := s.calls[id]
+	if !found || id > s.lastSent {
+		// An unsent request stays in s.calls, so that its caller gets the error that ends the stream.
 		s.mu.Unlock()
 		return fmt.Errorf("%w: an answer to unknown request %d", wire.ErrFrame, id)
 	}
-	e := *found
-	s.calls.remove(found)
+	delete(s.calls, id)
 	// Queued requests may be held back while many batched ones are in flight. With one fewer, they may be due.
 	if e.batch {
 		if s.batched--; s.length > 0 && !s.shouldHold() {

@@ -59,6 +59,14 @@ type Call struct {
 	done chan struct{} // has capacity 1
 }
 
+// entry is an unanswered request. Its Call is nil if the caller has stopped waiting.
+type entry struct {
+	*Call
+	units    int64 // the units of the stream's window that the request holds
+	deadline time.Time
+	batch    bool
+}
+
 // Stream is a connection that carries many concurrent requests.
 type Stream struct {
 	Address *Address
@@ -78,7 +86,8 @@ type Stream struct {
 	wrote    atomic.Bool   // a write began since the last heartbeat
 
 	mu             sync.Mutex
-	calls          table
+	calls          map[uint64]entry // by id; nil after the stream has failed
+	lastID         uint64
 	waitingCallers int  // calls whose callers are still waiting
 	draining       bool // the stream accepts no more requests
 	failed         bool
@@ -90,6 +99,7 @@ type Stream struct {
 func newStream(a *Address, conn io.ReadWriteCloser, cancel context.CancelFunc, from paxos.NodeID, window int) *Stream {
 	s := &Stream{Address: a, From: from, conn: conn, cancel: cancel, window: int64(window), opened: time.Now(),
 		capacity: semaphore.NewWeighted(int64(window)), wake: make(chan struct{}, 1), done: make(chan struct{})}
+	s.calls = map[uint64]entry{}
 	s.deadlineTimer = time.AfterFunc(time.Hour, s.endOverdue)
 	s.holdTimer = time.AfterFunc(time.Hour, s.endHold)
 	return s
@@ -118,7 +128,9 @@ func (s *Stream) Do(ctx context.Context, c *Call, q Request) error {
 		s.capacity.Release(units)
 		return ErrNotAccepting
 	}
-	id := s.calls.add(entry{Call: c, units: units, deadline: c.Deadline, batch: c.Batch})
+	s.lastID++
+	id := s.lastID
+	s.calls[id] = entry{Call: c, units: units, deadline: c.Deadline, batch: c.Batch}
 	s.waitingCallers++
 	if s.nextDeadline.IsZero() || c.Deadline.Before(s.nextDeadline) {
 		s.nextDeadline = c.Deadline
@@ -158,10 +170,11 @@ func (s *Stream) acquireWindow(ctx context.Context, c *Call, units int64) error 
 // abandon gives up a call, whose units of the window stay taken. It returns false if the call has already finished.
 func (s *Stream) abandon(id uint64) bool {
 	s.mu.Lock()
-	e := s.calls.get(id)
-	wasWaiting := e != nil && e.Call != nil
+	e := s.calls[id]
+	wasWaiting := e.Call != nil
 	if wasWaiting {
 		e.Call = nil
+		s.calls[id] = e
 		s.waitingCallers--
 	}
 	s.unlockAndEndIfDrained()
@@ -194,8 +207,8 @@ func (s *Stream) fail(cause error) {
 		return
 	}
 	s.failed, s.draining = true, true
-	open, lastSent := s.calls.entries, s.lastSent
-	s.calls, s.waitingCallers = table{}, 0
+	open, lastSent := s.calls, s.lastSent
+	s.calls, s.waitingCallers = nil, 0
 	s.deadlineTimer.Stop()
 	s.holdTimer.Stop()
 	s.mu.Unlock()
@@ -203,10 +216,10 @@ func (s *Stream) fail(cause error) {
 	close(s.done)
 	_ = s.conn.Close()
 	s.cancel()
-	for _, e := range open {
+	for id, e := range open {
 		s.capacity.Release(e.units)
 		if e.Call != nil {
-			e.MaybeSent = e.id <= lastSent
+			e.MaybeSent = id <= lastSent
 			e.finish(cause)
 		}
 	}
@@ -224,16 +237,15 @@ func (s *Stream) endOverdue() {
 	s.mu.Lock()
 	s.nextDeadline = time.Time{}
 	unanswered := false
-	for i := range s.calls.entries {
-		e := &s.calls.entries[i]
+	for id, e := range s.calls {
 		switch {
-		case e.id == 0:
 		case e.Call == nil:
 			unanswered = unanswered || now.Sub(e.deadline) > answerTimeout
 		case !now.Before(e.deadline):
 			e.MaybeSent = true
 			e.finish(context.DeadlineExceeded)
 			e.Call = nil
+			s.calls[id] = e
 			s.waitingCallers--
 		case s.nextDeadline.IsZero() || e.deadline.Before(s.nextDeadline):
 			s.nextDeadline = e.deadline
@@ -267,8 +279,8 @@ func (s *Stream) monitor() {
 		if s.wrote.Swap(false) || !s.writing {
 			stuck = 0
 		}
-		if s.calls.count > 0 || s.calls.last != last {
-			idle, last = 0, s.calls.last
+		if len(s.calls) > 0 || s.lastID != last {
+			idle, last = 0, s.lastID
 		}
 		s.frames, s.urgent = wire.AppendHeartbeat(s.frames), true
 		s.mu.Unlock()
