@@ -98,7 +98,7 @@ func spareCall(a *calls.Address) *streamedCall {
 // to date.
 func (s *streamedCall) Append(b []byte, id uint64) []byte {
 	if s.budget.now = s.Now; s.get != nil {
-		read := wire.Read{ID: id, Timeout: s.budget.serviceTimeout(), Freshness: s.get.freshness, Seen: s.get.seen}
+		read := wire.Read{ID: id, Timeout: s.budget.serviceTimeout(), Consistency: s.get.freshness, Seen: s.get.seen}
 		return wire.AppendRead(b, read, s.get.key)
 	}
 	return wire.AppendWrite(b, id, s.budget.serviceTimeout(), s.key, s.body)

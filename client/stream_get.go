@@ -21,7 +21,7 @@ import (
 type keyRead struct {
 	key       string
 	opts      []ReadOption
-	freshness wire.Freshness
+	freshness wire.Consistency
 	// seen is the slot of the session token, for a read with the consistency "session".
 	seen paxos.Slot
 }

@@ -100,7 +100,7 @@ func (n *storeNode) makeFrontEnds() error {
 
 		HandshakeFailed: n.Faults.HandshakeFailed,
 	}
-	serve := func(s edge.Server, l net.Listener) {
+	serve := func(s edge.FrontEnd, l net.Listener) {
 		n.frontEnds.shutdowns = append(n.frontEnds.shutdowns, s.Shutdown)
 		n.frontEnds.tasks = append(n.frontEnds.tasks, func(context.Context, *routes.Server) { s.Serve(l) })
 	}

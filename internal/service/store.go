@@ -60,7 +60,8 @@ func (p *process) Rules() rsm.Rules { return store.Rules(store.LimitsOf(p.nodes[
 func (p *process) Start(built assembly.Node) (assembly.Service, error) {
 	s := p.settingsOf(built.Settings.Role)
 	n := &storeNode{Node: built, Settings: s, process: p}
-	n.Shared = &store.Node{Node: built.Node, Settings: s, Cluster: n.cluster, Version: n.Hub.Version, Tokens: n.tokens}
+	n.Shared = &store.Shared{Node: built.Node, Settings: s, Cluster: n.cluster, Version: n.Hub.Version,
+		Tokens: n.tokens}
 	n.Shared.Slow = slowlog.New(s.ID, s.SlowRequest, n.Log)
 	n.stateMachine, _ = built.Machine.(*storeMachine)
 	if s.AuditLog != "" {

@@ -27,7 +27,7 @@ func (s *Store) Ask(ctx context.Context, by Caller, fresh Freshness, q *Query) (
 func auditEntryOf(by Caller, q *Query, revision kv.Revision) auditlog.Entry {
 	e := by.AuditEntry(q.Kind.String())
 	if q.Kind == QueryRead {
-		e = CommandEntry(by, kv.Encode(q.Txn))
+		e = commandEntry(by, kv.Encode(q.Txn))
 	} else {
 		e.Subject = q.Name
 	}

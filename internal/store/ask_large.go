@@ -21,8 +21,7 @@ const (
 
 // askWithinMemory is like ask, but lowers the limit of a range until its answer fits into the memory of both this node
 // and the learner. If the query is not a single range, or one key is still too large, it records the read and fails.
-func (s *Store) askWithinMemory(ctx context.Context, by Caller, fresh Freshness,
-	q *Query) (Answer, error) {
+func (s *Store) askWithinMemory(ctx context.Context, by Caller, fresh Freshness, q *Query) (Answer, error) {
 	for {
 		a, err := s.ask(ctx, by, fresh, q)
 		if err == nil || !serve.IsAnswerTooLarge(err) {

@@ -67,7 +67,7 @@ func (s *Store) ask(ctx context.Context, by Caller, fresh Freshness, q *Query) (
 	t.DropAnswer()
 	options.by = Caller{Identity: by.Identity, Token: by.Token, TokenKey: by.TokenKey} // all that learners get
 	key := readKey{options, string(q.Append(nil)), t != nil}
-	read := s.shared.join(key, &s.Budget, t.Caller())
+	read := s.sharedReads.join(key, &s.Budget, t.Caller())
 	if read == nil { // nobody can join this read, so it needs no goroutine and no ticket of its own
 		var failure error
 		defer func() { s.startNext(key, failure) }()
@@ -78,7 +78,7 @@ func (s *Store) ask(ctx context.Context, by Caller, fresh Freshness, q *Query) (
 		failure = err
 		return a, err
 	}
-	leave := func() { s.shared.leave(key, read) }
+	leave := func() { s.sharedReads.leave(key, read) }
 	times := budget.TimingOf(ctx)
 	span := times.Begin()
 	err := s.awaitShared(ctx, read, options.timeout)
@@ -148,7 +148,7 @@ func (s *Store) askUnshared(ctx context.Context, options queryOptions, q *Query)
 
 // startNext starts the read that waits behind the one that has ended with previousErr, if there is one.
 func (s *Store) startNext(key readKey, previousErr error) {
-	read := s.shared.takeNext(key)
+	read := s.sharedReads.takeNext(key)
 	if read == nil {
 		return
 	}

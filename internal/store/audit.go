@@ -17,8 +17,8 @@ func (c Caller) AuditEntry(verb string) auditlog.Entry {
 	return auditlog.Entry{Caller: c.User, Operator: c.Operator, Address: c.Address, Verb: verb, Trace: c.Trace}
 }
 
-// CommandEntry begins the line of the audit log about a command.
-func CommandEntry(by Caller, body []byte) auditlog.Entry {
+// commandEntry begins the line of the audit log about a command.
+func commandEntry(by Caller, body []byte) auditlog.Entry {
 	d := kv.Describe(body)
 	e := by.AuditEntry(d.Verb)
 	e.Subject = d.Subject
@@ -32,7 +32,7 @@ func CommandEntry(by Caller, body []byte) auditlog.Entry {
 
 // ReportSlow passes a slow request to the slow log. Without keys, the line has those of the request's last command or
 // query.
-func (n *Node) ReportSlow(by Caller, s timing.Summary, frontEnd, verb string, keys ...auditlog.Key) {
+func (n *Shared) ReportSlow(by Caller, s timing.Summary, frontEnd, verb string, keys ...auditlog.Key) {
 	host, _, _ := net.SplitHostPort(by.Address)
 	n.Slow.Record(cmp.Or(by.User, host), s, func() (string, auditlog.Entry) {
 		e := by.AuditEntry(verb)
@@ -40,7 +40,7 @@ func (n *Node) ReportSlow(by Caller, s timing.Summary, frontEnd, verb string, ke
 			s.Command = q.Command()
 		}
 		if e.Keys = keys; keys == nil && s.Command != nil {
-			e = CommandEntry(by, s.Command)
+			e = commandEntry(by, s.Command)
 			e.Verb = cmp.Or(verb, e.Verb)
 		}
 		return frontEnd, e
@@ -118,7 +118,7 @@ func (s *Store) AuditRequest(e auditlog.Entry, err error) {
 // AuditRefusal records a command that was not submitted because its caller lacks a login or a right.
 func (s *Store) AuditRefusal(by Caller, body []byte, err error) {
 	if refusal, ok := errors.AsType[*serve.Error](err); ok && s.Audit != nil {
-		e := CommandEntry(by, body)
+		e := commandEntry(by, body)
 		setFailure(&e, refusal.Code)
 		s.Audit.Record(e)
 	}

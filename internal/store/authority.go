@@ -109,7 +109,7 @@ func (r *Reader) Login(ctx context.Context, c Credentials, ttl time.Duration) (L
 		case !c.HasPassword():
 			return Login{}, err
 		case IsUnauthenticated(refusal):
-			return Login{}, serve.NewError(serve.NotAppliedYet, e.Detail, e.Hint) // see MayBeAGuess
+			return Login{}, serve.NewError(serve.NotAppliedYet, e.Detail, e.Hint) // see mayBeAGuess
 		}
 		return Login{}, refusal // the password was not checked, so this must not count as a guess
 	}
@@ -197,7 +197,7 @@ func certifiedIdentity(users *kv.Users, c Credentials) (kv.Identity, error) {
 }
 
 // readableIdentity returns an identity as it may be written into a token or a command at the cluster's version.
-func (n *Node) readableIdentity(who kv.Identity) kv.Identity {
+func (n *Shared) readableIdentity(who kv.Identity) kv.Identity {
 	if who.Credential != (kv.Credential{}) && n.Version() < paxos.CredentialsVersion {
 		who.Credential = kv.Credential{}
 	}
@@ -207,7 +207,7 @@ func (n *Node) readableIdentity(who kv.Identity) kv.Identity {
 // CheckToken returns an error if the token that a caller has presented has lapsed since: its gossip key has been
 // removed, or it has expired. The state machine knows neither of these, and checks all else. As in etcd, a stream
 // that was opened with a shared token may outlast the token's expiry.
-func (n *Node) CheckToken(by Caller) error {
+func (n *Shared) CheckToken(by Caller) error {
 	if by.TokenKey == 0 {
 		return nil
 	}
@@ -220,7 +220,7 @@ func (n *Node) CheckToken(by Caller) error {
 
 // IsCurrent reports whether a cached login may be used at a time: it has not expired, its token is still signed by a
 // key in use, and a new login would not get a better one.
-func (n *Node) IsCurrent(l *Login, now time.Time) bool {
+func (n *Shared) IsCurrent(l *Login, now time.Time) bool {
 	if l.Provisional && n.Version() >= paxos.CredentialsVersion {
 		return false
 	}
@@ -240,9 +240,9 @@ func IsUnauthenticated(err error) bool {
 	return errors.As(err, &e) && e.Code == kv.FailUnauthenticated
 }
 
-// MayBeAGuess reports whether a login has failed because its password was checked and found wrong. A learner that lags
+// mayBeAGuess reports whether a login has failed because its password was checked and found wrong. A learner that lags
 // answers a wrong password with serve.NotAppliedYet.
-func MayBeAGuess(err error) bool {
+func mayBeAGuess(err error) bool {
 	return IsUnauthenticated(err) || serve.CodeOf(err) == serve.NotAppliedYet
 }
 
@@ -255,8 +255,8 @@ func LoginEnded() *serve.Error {
 	return serve.NewError(serve.NotApplied, api.DetailLoginEnded, "nothing was changed; send it again")
 }
 
-// TooManyPasswords is the error of a password that was not checked.
-func TooManyPasswords() *serve.Error {
+// tooManyPasswords is the error of a password that was not checked.
+func tooManyPasswords() *serve.Error {
 	return serve.NewError(TooManyLogins, "too many recent passwords were wrong, or are waiting to be checked",
 		"try again in a few seconds; tokens and certificates are still accepted")
 }

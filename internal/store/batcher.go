@@ -38,7 +38,7 @@ func (s *Submission) size() int { return len(s.Key) + len(s.Body) + 8 }
 // batcher hands submissions to the loop, and bundles puts that come together into one command (kv.Bundle).
 type batcher struct {
 	*serve.Gatherer[Submission]
-	node   *Node
+	node   *Shared
 	bypass bypass
 }
 
@@ -46,7 +46,7 @@ type batcher struct {
 // answers.
 const bundleBytes = 64 << 10
 
-func newBatcher(n *Node) *batcher {
+func newBatcher(n *Shared) *batcher {
 	b := &batcher{node: n}
 	b.Gatherer = serve.NewGatherer(n.Node, b.appendQuestions, serve.RefuseSubmit)
 	return b
@@ -57,7 +57,7 @@ func (b *batcher) submit(ctx context.Context, timeout time.Duration, list ...Sub
 	if log := b.node.Audit; log != nil {
 		for i := range list {
 			if s := &list[i]; !s.by.Unaudited {
-				s.Receiver = &auditReceiver{s.Receiver, log, CommandEntry(s.by, s.Body)}
+				s.Receiver = &auditReceiver{s.Receiver, log, commandEntry(s.by, s.Body)}
 			}
 		}
 	}

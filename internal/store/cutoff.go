@@ -13,14 +13,14 @@ import (
 
 // CutOffAfter returns how long watches, and requests that wait for a change, go on while no learner is known to keep up
 // with a quorum: 3.75 s with the default settings. That is enough for an election, or to move to another learner.
-func (n *Node) CutOffAfter() time.Duration {
+func (n *Shared) CutOffAfter() time.Duration {
 	return max(1500*time.Millisecond, n.Settings.RequestTimeout, 2*n.Settings.Election) * 5 / 2
 }
 
 // BehindAfter replaces CutOffAfter for a learner that reaches a quorum, but lacks a slot and gets no new revision: 2.5
 // s with the default settings. It only has to outlast an election. It is shorter than CutOffAfter because a learner may
 // enter that state as late as 2 s after a network cut, when a link that still delivers in one direction times out.
-func (n *Node) BehindAfter() time.Duration { return max(n.CutOffAfter()*2/3, 5*n.Settings.Election) }
+func (n *Shared) BehindAfter() time.Duration { return max(n.CutOffAfter()*2/3, 5*n.Settings.Election) }
 
 // ProbeKey is the key that a node reads to test whether a learner reaches a quorum. It need not exist, and
 // the reader needs no right to it: on a stream, a learner asks the acceptors before it checks rights.
@@ -30,7 +30,7 @@ const ProbeKey = "~"
 type cutOffMarker struct{}
 
 // CutOffError returns the error that ends watches and waits after CutOffAfter.
-func (n *Node) CutOffError() *serve.Error {
+func (n *Shared) CutOffError() *serve.Error {
 	return &serve.Error{
 		Code:   serve.NoLearner,
 		Detail: fmt.Sprintf("%s may be cut off: it finds no learner that keeps up with a quorum", n.Settings.ID),

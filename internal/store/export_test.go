@@ -13,9 +13,9 @@ func (s *Store) Queued() int { return s.batcher.Queued() }
 
 // WaitingReaders returns the number of callers that wait for a shared read to begin.
 func (s *Store) WaitingReaders() (n int) {
-	s.shared.mu.Lock()
-	defer s.shared.mu.Unlock()
-	for _, next := range s.shared.next {
+	s.sharedReads.mu.Lock()
+	defer s.sharedReads.mu.Unlock()
+	for _, next := range s.sharedReads.next {
 		if next != nil {
 			n += next.callers
 		}

@@ -33,8 +33,8 @@ func CompactedOf(e *serve.Error) kv.Revision {
 // overQuota marks an error with the code serve.DiskFull that concerns only one prefix.
 type overQuota struct{}
 
-// IsStoreFull reports whether a write was refused because the whole store, and not a quota, lacks room.
-func IsStoreFull(err error) bool {
+// isStoreFull reports whether a write was refused because the whole store, and not a quota, lacks room.
+func isStoreFull(err error) bool {
 	e, ok := errors.AsType[*serve.Error](err)
 	return ok && e.Code == serve.DiskFull && e.Extra != overQuota{}
 }

@@ -64,7 +64,7 @@ func Within(maxAge, outageAge time.Duration) Freshness {
 	return Freshness{Consistency: Bounded, MaxAge: maxAge, OutageAge: outageAge}
 }
 
-// The usual freshnesses for Store.Ask.
+// The usual values of Freshness for Store.Ask.
 var (
 	// Latest sees every write that was acknowledged before the read.
 	Latest = Freshness{}
@@ -91,8 +91,7 @@ func (a *Answer) Age() time.Duration {
 // queryFresh makes one attempt to answer a query from a state that is fresh enough. For Bounded, it first reads the
 // nearest learner's state as it is. If that is too old, it tries a linearizable read, and if that fails, it falls back
 // on OutageAge. Whatever the bounds are, that state is at least as new as any that this node has served.
-func (s *Store) queryFresh(ctx context.Context, read Read, fresh Freshness,
-	q *Query) (Answer, error) {
+func (s *Store) queryFresh(ctx context.Context, read Read, fresh Freshness, q *Query) (Answer, error) {
 	if fresh.Consistency != Bounded {
 		read.Freshness = fresh
 		return s.Query(ctx, read, q)

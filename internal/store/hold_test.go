@@ -58,7 +58,7 @@ func newSlowBatcher(t *testing.T, unanswered int) *slowBatcher {
 	ctx, stop := context.WithCancel(t.Context())
 	go func() { _ = loop.Run(ctx) }()
 	settings := &config.Settings{ID: "client1", MaxValueBytes: 1 << 20, RequestTimeout: time.Second}
-	s.batcher, s.stop = newBatcher(&Node{Settings: &storeconfig.Settings{Settings: settings},
+	s.batcher, s.stop = newBatcher(&Shared{Settings: &storeconfig.Settings{Settings: settings},
 		Node: &serve.Node{Settings: settings, Loop: loop}}), stop
 	first := make([]Submission, unanswered)
 	for i := range first {

@@ -83,14 +83,14 @@ func IsCompacted(err error) bool {
 	return errors.As(err, &e) && e.Code == kv.FailCompacted
 }
 
-// KeyOverhead estimates the memory overhead of one kv.KeyValue in bytes, not counting the bytes of its key and value.
-const KeyOverhead = 96
+// keyOverhead estimates the memory overhead of one kv.KeyValue in bytes, not counting the bytes of its key and value.
+const keyOverhead = 96
 
 // KeysBytes estimates the bytes of memory that list holds. A value counts even if it shares its memory with the store,
 // because a slow reader keeps the value alive after the store has deleted it.
 func KeysBytes(list []kv.KeyValue) (n int64) {
 	for i := range list {
-		n += int64(KeyOverhead + len(list[i].Key) + len(list[i].Value))
+		n += int64(keyOverhead + len(list[i].Key) + len(list[i].Value))
 	}
 	return n
 }

@@ -26,8 +26,8 @@ type Lease struct {
 	KeysHidden bool
 }
 
-// LeaseAt returns a lease with the time that remains at a log time.
-func LeaseAt(l kv.LeaseInfo, now paxos.LogTime) Lease {
+// leaseAt returns a lease with the time that remains at a log time.
+func leaseAt(l kv.LeaseInfo, now paxos.LogTime) Lease {
 	if now >= l.Due {
 		return Lease{LeaseInfo: l}
 	}

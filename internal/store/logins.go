@@ -34,7 +34,7 @@ type proofDigest [sha256.Size]byte
 // It grants nothing: the state machine checks the user of each command and read, and refuses a login that was cached
 // for too long.
 type LoginCache struct {
-	node      *Node
+	node      *Shared
 	authority Authority
 	salt      string
 	limiter   *guessLimiter
@@ -49,7 +49,7 @@ type LoginCache struct {
 }
 
 // NewLoginCache makes an empty cache.
-func NewLoginCache(n *Node, a Authority) *LoginCache {
+func NewLoginCache(n *Shared, a Authority) *LoginCache {
 	return &LoginCache{
 		node:      n,
 		authority: a,
@@ -68,7 +68,7 @@ func (c *LoginCache) digestOf(proof Credentials) proofDigest {
 	return sha256.Sum256(codec.PutUint(append(b, proof.Stamp.Key[:]...), proof.Stamp.Issued))
 }
 
-// IsCurrent is Node.IsCurrent, for a stream that keeps its login.
+// IsCurrent is Shared.IsCurrent, for a stream that keeps its login.
 func (c *LoginCache) IsCurrent(login *Login, now time.Time) bool {
 	return c.node.IsCurrent(login, now)
 }
@@ -147,11 +147,11 @@ func (c *LoginCache) checkLimited(ctx context.Context, proof Credentials,
 	}
 	if cached, _ := c.Known(proof); cached.User == "" { // a password that was right does not queue behind guesses
 		if c.Refuses(proof) || !c.awaitTurn(ctx) {
-			return Login{}, TooManyPasswords()
+			return Login{}, tooManyPasswords()
 		}
 		defer c.checking.Release(1)
 		if c.Refuses(proof) {
-			return Login{}, TooManyPasswords()
+			return Login{}, tooManyPasswords()
 		}
 	}
 	ctx, cancel := c.node.WhileRunning(context.WithoutCancel(ctx))
@@ -163,7 +163,7 @@ func (c *LoginCache) checkLimited(ctx context.Context, proof Credentials,
 	if IsUnauthenticated(err) {
 		c.Forget(proof)
 	}
-	if MayBeAGuess(err) {
+	if mayBeAGuess(err) {
 		c.limiter.countWrong(proof, c.digestOf(proof))
 	}
 	return login, err

@@ -42,7 +42,7 @@ func (a *fakeAuthority) Login(ctx context.Context, c Credentials, _ time.Duratio
 func withCache(t *testing.T, test func(*testing.T, *LoginCache, *fakeAuthority)) {
 	synctest.Test(t, func(t *testing.T) {
 		a := &fakeAuthority{}
-		test(t, NewLoginCache(&Node{
+		test(t, NewLoginCache(&Shared{
 			Node:     &serve.Node{Life: t.Context()},
 			Settings: &storeconfig.Settings{Settings: &config.Settings{}},
 		}, a), a)

@@ -30,7 +30,7 @@ func awaitHashing(ctx context.Context) error {
 		case <-ctx.Done():
 		}
 	}
-	return TooManyPasswords()
+	return tooManyPasswords()
 }
 
 // HashPassword returns the bcrypt hash of a password.

@@ -44,8 +44,8 @@ var queryVerbs = [...]string{"status", "read", "watch", "feed", "lease-get", "le
 // String returns the kind's verb in the audit log.
 func (k QueryKind) String() string { return queryVerbs[k] }
 
-// MaxReadBytes limits the keys and values that one Read returns.
-const MaxReadBytes = 256 << 20
+// maxReadBytes limits the keys and values that one Read returns.
+const maxReadBytes = 256 << 20
 
 // Query is a request to a learner. Set only the fields that its kind uses.
 type Query struct {

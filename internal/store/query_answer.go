@@ -98,7 +98,7 @@ func (a *Answer) fillLease(ctx context.Context, view kv.UserView, q *Query) erro
 	} else if fail := view.MayReadLease(q.Lease); fail != nil {
 		return FailureError(fail)
 	}
-	a.Leases = []Lease{LeaseAt(info, a.Source.LogTime)}
+	a.Leases = []Lease{leaseAt(info, a.Source.LogTime)}
 	return q.Reserve(budget.TicketOf(ctx), a.Bytes())
 }
 

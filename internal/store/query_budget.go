@@ -54,13 +54,13 @@ func (f *answerBuilder) fillThrottled(ctx context.Context) error {
 			return f.fill(max(free/historyDivisor, budget.LargeBytes))
 		})
 	case q.Kind != QueryRead && q.Kind != QueryHistory:
-		return f.fill(MaxReadBytes)
+		return f.fill(maxReadBytes)
 	case q.Kind == QueryRead && scannedKeys(f.view, &q.Txn.Txn) < manyKeys:
 		if err := f.fill(budget.LargeBytes); !errors.Is(err, budget.ErrTooLarge) {
 			return err
 		}
 	}
-	return t.Work(ctx, func() error { return f.fill(min(t.Largest(), MaxReadBytes)) })
+	return t.Work(ctx, func() error { return f.fill(min(t.Largest(), maxReadBytes)) })
 }
 
 func (f *answerBuilder) fill(bytes int64) error {
@@ -88,7 +88,7 @@ func (f *answerBuilder) find(bytes int64) error {
 	// Repairing runs the read, and returns an error for a value that is damaged and that no learner can supply.
 	switch missing := kv.Repairing(func() { fail = f.answer.fill(view, f.query, int(bytes)) }); {
 	case missing != nil:
-		return LostError(missing)
+		return lostError(missing)
 	case fail == nil:
 		return nil
 	case reserveErr != nil:
@@ -130,7 +130,7 @@ func (f *answerBuilder) load() error {
 		a.Events, a.Gap = nil, true
 		return nil
 	}
-	return LostError(err)
+	return lostError(err)
 }
 
 // scannedKeys returns how many keys a transaction may scan without returning them.
@@ -170,9 +170,9 @@ func (q *Query) Reserve(t *budget.Ticket, size int64) error {
 
 // Bytes returns about how much memory the answer takes.
 func (a *Answer) Bytes() int64 {
-	n := responsesBytes(a.Responses) + EventsBytes(a.Events)
+	n := responsesBytes(a.Responses) + eventsBytes(a.Events)
 	for i := range a.Leases {
-		n += KeyOverhead
+		n += keyOverhead
 		for _, key := range a.Leases[i].Keys {
 			n += int64(keyValueOverhead + len(key))
 		}
@@ -180,8 +180,8 @@ func (a *Answer) Bytes() int64 {
 	return n
 }
 
-// EventsBytes returns about how much memory events take.
-func EventsBytes(list []kv.Event) int64 { return int64(EventsSize(list) + KeyOverhead*len(list)) }
+// eventsBytes returns about how much memory events take.
+func eventsBytes(list []kv.Event) int64 { return int64(EventsSize(list) + keyOverhead*len(list)) }
 
 func responsesBytes(list []kv.Response) (n int64) {
 	for i := range list {

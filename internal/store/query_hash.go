@@ -52,7 +52,7 @@ func (h *hasher) addPage() error {
 	page := result.Responses[0]
 	n := loads.Shorten(len(page.KVs), kv.MaxValue)
 	if err := loads.Load(); err != nil {
-		return LostError(err)
+		return lostError(err)
 	}
 	for _, keyValue := range page.KVs[:n] {
 		h.buffer = putKeyValue(h.buffer[:0], keyValue)

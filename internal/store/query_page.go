@@ -98,7 +98,7 @@ func (f *answerBuilder) findPage(bytes int64) (isFull bool, _ error) {
 		r := *op.Range
 		left := cmp.Or(r.Limit, math.MaxInt) - size.keys
 		// Reading one key more than can fit shows whether the range continues.
-		r.Limit, r.CountOnly = max(1, min(left, int(bytes/KeyOverhead)+1)), r.CountOnly || hasEnded
+		r.Limit, r.CountOnly = max(1, min(left, int(bytes/keyOverhead)+1)), r.CountOnly || hasEnded
 		got, fail := f.view.Deferring(f.loads).Range(r)
 		if fail != nil {
 			return false, StateError(f.view, fail)

@@ -41,13 +41,13 @@ func TestBundleWithoutResultsGivesEachPartTheSameError(t *testing.T) {
 			list[i] = Submission{Request: Request{Body: kv.Encode(kv.Txn{Then: []kv.Op{{Put: &kv.Put{Key: "k"}}}})},
 				Receiver: &receivers[i]}
 		}
-		submit, answer := newBatcher(&Node{}).newLoopRequest(list)
+		submit, answer := newBatcher(&Shared{}).newLoopRequest(list)
 		if kv.CountCommands(submit.Body) != len(list) {
 			t.Fatalf("%d commands are in the bundle", kv.CountCommands(submit.Body))
 		}
 		answer(paxos.Envelope{Message: c.answer}, c.err)
 		for i, r := range receivers {
-			err := (&Store{Node: &Node{Node: &serve.Node{}}}).Outcome(&r.settled, r.err, "")
+			err := (&Store{Shared: &Shared{Node: &serve.Node{}}}).Outcome(&r.settled, r.err, "")
 			e, ok := err.(*serve.Error)
 			if !ok || r.times != 1 || e.Code != c.want {
 				t.Errorf("reply %+v, %v: put %d was settled %d times with %#v, want once with %q",

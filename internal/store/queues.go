@@ -96,7 +96,7 @@ func (s *queueState) load(ctx context.Context) ([]kv.Place, Source, error) {
 	if err := t.Fit(ctx, func() error { return reserve(s.loads.Bytes()) }); err != nil {
 		return nil, s.source, err
 	}
-	return s.places, s.source, LostError(s.loads.Load())
+	return s.places, s.source, lostError(s.loads.Load())
 }
 
 func (r *Reader) readQueue(ctx context.Context, read Read, q PlaceQuery) (queueState, error) {

@@ -19,7 +19,7 @@ import (
 
 // Reader reads from the state of a learner.
 type Reader struct {
-	*Node
+	*Shared
 	Machine *kv.Machine // touched in the loop only
 	Watches *WatchLimit
 	// OnQuorumRead, if not nil, is called with how long each linearizable read waited for the acceptors, and whether
@@ -43,8 +43,8 @@ type Reader struct {
 }
 
 // NewReader makes a reader; the loop must not run yet.
-func NewReader(n *Node, m *kv.Machine) *Reader {
-	r := &Reader{Node: n, Machine: m, Watches: &WatchLimit{Budget: &n.Budget}, LogTime: n.Learner.LogTime}
+func NewReader(n *Shared, m *kv.Machine) *Reader {
+	r := &Reader{Shared: n, Machine: m, Watches: &WatchLimit{Budget: &n.Budget}, LogTime: n.Learner.LogTime}
 	r.Losses, r.Supply = func() api.Losses { return api.Losses{} }, func(string) int { return 0 }
 	r.OwnLimit = func() kv.Limit { return kv.Limit{} }
 	r.linearizable = serve.NewGatherer(n.Node, r.appendQuestions, refuseLookups)
@@ -100,7 +100,7 @@ func (r *Reader) Key(ctx context.Context, read Read, key string, t *budget.Ticke
 		return KeyRead{}, l.Source, err
 	}
 	k.KV, err = k.Stored.Read()
-	return *k, l.Source, LostError(err)
+	return *k, l.Source, lostError(err)
 }
 
 // Find is like Key for many keys of one state, but loads no value. It stores the results in keys. After an error the
@@ -113,8 +113,8 @@ func (r *Reader) Find(ctx context.Context, read Read, keys []KeyRead) (Source, e
 // ValueLost is the code of a read that includes a value which no learner has.
 const ValueLost serve.Code = "value-lost"
 
-// LostError converts a *kv.MissingError, and returns any other error unchanged.
-func LostError(err error) error {
+// lostError converts a *kv.MissingError, and returns any other error unchanged.
+func lostError(err error) error {
 	missing, ok := errors.AsType[*kv.MissingError](err)
 	if !ok {
 		return err
@@ -215,7 +215,7 @@ func (r *Reader) LeaseFrom(ctx context.Context, read Read, id kv.LeaseID) (Lease
 	if !found {
 		return Lease{}, source, NoLeaseError(id)
 	}
-	lease := LeaseAt(l, source.LogTime)
+	lease := leaseAt(l, source.LogTime)
 	lease.KeysHidden = view.MayReadLease(id) != nil
 	return lease, source, nil
 }

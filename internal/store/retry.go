@@ -114,7 +114,7 @@ func (s *Store) DoWithRetries(ctx context.Context, by Caller, command any) (kv.R
 	})
 	s.noteServed(result.Command.Slot, result.Revision)
 	switch {
-	case err != nil && IsStoreFull(err):
+	case err != nil && isStoreFull(err):
 		s.fullAt.Store(time.Now().UnixNano())
 	case err == nil && s.fullAt.Load() != 0 && !kv.AddsNoData(kv.Encode(command)):
 		s.ClearFull()
@@ -130,7 +130,7 @@ func (s *Store) Txn(ctx context.Context, by Caller, fresh Freshness, t kv.Txn) (
 		a, err := s.Ask(ctx, by, fresh, &Query{Kind: QueryRead, Txn: kv.Flat{Txn: t}})
 		return kv.Result{Revision: a.Revision, Succeeded: a.Succeeded, Responses: a.Responses}, err
 	}
-	if p := OnlyPut(t); p != nil && !p.Prev && len(p.Value) <= s.Limits().ValueBytes || s.hasOnlySimplePuts(&t) {
+	if p := onlyPut(t); p != nil && !p.Prev && len(p.Value) <= s.Limits().ValueBytes || s.hasOnlySimplePuts(&t) {
 		return s.DoWithRetries(ctx, by, t)
 	}
 	return s.DoWithRetries(ctx, by, kv.Flat{Txn: t})

@@ -15,7 +15,7 @@ import (
 )
 
 // A learner checks each read against the users in the state that it reads. That state may be older than rights that the
-// learner has applied before, or may lack the users that the node needs (Node.NeedsUsers). The learner is then
+// learner has applied before, or may lack the users that the node needs (Shared.NeedsUsers). The learner is then
 // "locked", and serves only operators.
 
 // UnknownRights is the argument of RequireRights for a learner that cannot tell which revision of the users it has
@@ -51,7 +51,7 @@ func (l Login) IsLocked() bool { return l.Identity == operator }
 
 // NeedsUsers reports whether the node relies on logins to keep outsiders out, and so serves only operators while users
 // are not enabled. A node on loopback needs users only if its cluster was created closed, or may yet be.
-func (n *Node) NeedsUsers() bool {
+func (n *Shared) NeedsUsers() bool {
 	if !n.Settings.IsProtected() || n.Settings.TLS.NeedsCertificate() {
 		return false
 	}
@@ -61,12 +61,12 @@ func (n *Node) NeedsUsers() bool {
 
 // NeedsUsersFromOperator reports whether the node needs users that only an operator can enable. A cluster that was
 // created closed enables them itself. Any other must not, because that would lock out its programs at all nodes.
-func (n *Node) NeedsUsersFromOperator() bool {
+func (n *Shared) NeedsUsersFromOperator() bool {
 	return n.NeedsUsers() && !n.Cluster().IsZero() && !n.Cluster().IsClosed()
 }
 
 // UsersMissing returns the error of a node that needs users, while its cluster has none.
-func (n *Node) UsersMissing() *serve.Error {
+func (n *Shared) UsersMissing() *serve.Error {
 	return serve.NewError(serve.Behind,
 		fmt.Sprintf("%s serves only operators: it has no --insecure, and finds no users enabled", n.Settings.ID),
 		access.UsersAdvice)
@@ -77,7 +77,7 @@ func (n *Node) UsersMissing() *serve.Error {
 // answers as a locked learner does instead.
 type usersGuard struct {
 	Authority
-	node *Node
+	node *Shared
 }
 
 func (g usersGuard) Login(ctx context.Context, c Credentials, ttl time.Duration) (Login, error) {
@@ -93,7 +93,7 @@ func (g usersGuard) Login(ctx context.Context, c Credentials, ttl time.Duration)
 
 // PrepareChange returns the command to submit for a change of users, or why the change is refused. Without TLS nobody
 // can log in with a certificate, so the returned command fails if it would leave root without a password login.
-func (n *Node) PrepareChange(change any) (any, error) {
+func (n *Shared) PrepareChange(change any) (any, error) {
 	if deletion, ok := change.(kv.DeleteUser); ok && n.Version() >= paxos.CredentialsVersion {
 		change = kv.DeleteUser{Name: deletion.Name, Now: Now()}
 	}

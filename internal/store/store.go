@@ -25,7 +25,7 @@ type Caller struct {
 	IsService   bool   // the connection has a client service's certificate
 	kv.Identity        // zero if the store needs no users
 	Token       string // proves the identity to learners
-	// TokenKey is the key that has signed Token, if the caller has presented that token itself. See Node.CheckToken.
+	// TokenKey is the key that has signed Token, if the caller has presented that token itself. See Shared.CheckToken.
 	TokenKey tokens.KeyID
 	// Unaudited keeps the caller's reads and commands out of the audit log, because a front end records the request.
 	Unaudited bool
@@ -61,7 +61,7 @@ type Call struct {
 // A method that takes a Caller, such as Ask, Txn or DoWithRetries, does what programs written for etcd and Consul
 // expect: it retries while leaders change, and returns no older state than the store has served before.
 type Store struct {
-	*Node
+	*Shared
 	Querier
 	Reads  Reads
 	Logins *LoginCache
@@ -88,23 +88,23 @@ type Store struct {
 	// The newest slot and revision that this node has served.
 	seenSlot, seenRevision atomic.Uint64
 
-	feeds    feeds
-	shared   sharedReads
-	tooLarge tooLargeReads
-	probes   singleflight.Group // lets concurrent calls of reachesQuorum share one probe
+	feeds       feeds
+	sharedReads sharedReads
+	tooLarge    tooLargeReads
+	probes      singleflight.Group // lets concurrent calls of reachesQuorum share one probe
 }
 
 // NewAtLearner returns a store for the queries, watches and waits at a learner's own port. It cannot write or log in.
-func NewAtLearner(r *Reader) *Store { return newReadOnly(r.Node, r) }
+func NewAtLearner(r *Reader) *Store { return newReadOnly(r.Shared, r) }
 
-func newReadOnly(n *Node, q Querier) *Store {
-	s := &Store{Node: n, Querier: q}
-	s.shared.next, s.feeds.byUser = map[readKey]*sharedRead{}, map[feedUser]*feed{}
+func newReadOnly(n *Shared, q Querier) *Store {
+	s := &Store{Shared: n, Querier: q}
+	s.sharedReads.next, s.feeds.byUser = map[readKey]*sharedRead{}, map[feedUser]*feed{}
 	return s
 }
 
 // New returns a store for a node whose loop runs a client service's session. q and reads reach the learners.
-func New(n *Node, q Querier, reads Reads) *Store {
+func New(n *Shared, q Querier, reads Reads) *Store {
 	s := newReadOnly(n, q)
 	s.Reads, s.Logins = reads, NewLoginCache(n, usersGuard{reads, n})
 	s.IsPending = func(paxos.Sequence) bool { return false }
@@ -166,7 +166,7 @@ func newRequest(call Call, command any, limits kv.Limits) (Request, error) {
 	if flat, is := command.(kv.Flat); is {
 		t, valueBytes = flat.Txn, limits.FlatValueBytes()
 	}
-	if p := OnlyPut(t); p != nil && call.Key == "" && len(body) <= limits.ValueBytes+serve.BodyMargin &&
+	if p := onlyPut(t); p != nil && call.Key == "" && len(body) <= limits.ValueBytes+serve.BodyMargin &&
 		p.TTL == 0 && p.Key != "" && len(p.Key) <= limits.KeyBytes && !kv.Reserved(p.Key) &&
 		len(p.Value) <= valueBytes && !(p.KeepValue && p.Value != "") && !(p.KeepLease && p.Lease != 0) {
 		return Request{Body: body, mayBundle: plain && *p == kv.Put{Key: p.Key, Value: p.Value}, by: call.Caller}, nil
@@ -174,8 +174,8 @@ func newRequest(call Call, command any, limits kv.Limits) (Request, error) {
 	return check(call, body, limits)
 }
 
-// OnlyPut returns the put of a transaction that has nothing else, or nil.
-func OnlyPut(t kv.Txn) *kv.Put {
+// onlyPut returns the put of a transaction that has nothing else, or nil.
+func onlyPut(t kv.Txn) *kv.Put {
 	if len(t.Fences)+len(t.If)+len(t.Else) > 0 || len(t.Then) != 1 {
 		return nil
 	}

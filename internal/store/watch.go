@@ -320,7 +320,7 @@ func (s *WatchSet) next(ctx context.Context, t *budget.Ticket) (Delivery, error)
 		}
 	}
 	clear(s.batches)
-	size := EventsBytes(d.Events)
+	size := eventsBytes(d.Events)
 	if size > budget.LargeBytes/2 {
 		t.JoinHost()
 	}

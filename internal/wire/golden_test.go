@@ -13,7 +13,7 @@ import (
 func TestFramesMatchTheGoldenBytes(t *testing.T) {
 	applied := wire.Applied{ID: 300, Slot: 9, Position: 2, Result: []byte{1, 2},
 		Name: paxos.CommandName{Session: 1 << 56, Sequence: 200}}
-	read := wire.Read{ID: 5, Timeout: time.Second, Freshness: wire.AfterSession, Binary: true, Seen: 1 << 33}
+	read := wire.Read{ID: 5, Timeout: time.Second, Consistency: wire.AfterSession, Binary: true, Seen: 1 << 33}
 	answer := wire.Answer{ID: 5, Status: 200, Head: []byte("Vary: Accept\r\n"), Body: []byte("value")}
 	for _, c := range []struct {
 		want  string

@@ -18,14 +18,14 @@ const (
 	KindReadAs Kind = 8 // a Read with the token of a user
 )
 
-// Freshness is how fresh the answer to a Read must be.
-type Freshness byte
+// Consistency is how fresh the answer to a Read must be.
+type Consistency byte
 
-// The values of Freshness. Never reuse their numbers.
+// The values of Consistency. Never reuse their numbers.
 const (
-	Linearizable Freshness = 0
-	AfterSession Freshness = 1 // the state must include the slot Read.Seen
-	Stale        Freshness = 2
+	Linearizable Consistency = 0
+	AfterSession Consistency = 1 // the state must include the slot Read.Seen
+	Stale        Consistency = 2
 )
 
 // Read asks for a key.
@@ -33,11 +33,11 @@ type Read struct {
 	// ID identifies the read in its answer. It must be unique among the reads in flight.
 	ID uint64
 	// Timeout is how long the learner may wait. It is sent in whole microseconds.
-	Timeout   time.Duration
-	Freshness Freshness
-	Binary    bool       // asks a learner of release 7 for the binary form, which later ones always send
-	Seen      paxos.Slot // for AfterSession; 0 for none
-	Key       []byte     // not percent-encoded
+	Timeout     time.Duration
+	Consistency Consistency
+	Binary      bool       // asks a learner of release 7 for the binary form, which later ones always send
+	Seen        paxos.Slot // for AfterSession; 0 for none
+	Key         []byte     // not percent-encoded
 }
 
 // binaryFlag encodes Read.Binary. It shares a byte with the freshness.
@@ -57,7 +57,7 @@ func AppendReadAs(b []byte, token string, r Read, key string) []byte {
 
 func appendRead(b []byte, r Read, key string) []byte {
 	b = codec.PutUint(codec.PutUint(b, r.ID), uint64(r.Timeout/time.Microsecond))
-	mode := byte(r.Freshness)
+	mode := byte(r.Consistency)
 	if r.Binary {
 		mode |= binaryFlag
 	}
@@ -82,8 +82,8 @@ func DecodeRead(b []byte) (q Read, err error) {
 	r := codec.NewReader(b)
 	q.ID, q.Timeout = r.Uint("id"), readTimeout(&r)
 	mode := r.Enum(binaryFlag|int(Stale), "freshness")
-	q.Binary, q.Freshness = mode&binaryFlag != 0, Freshness(mode&^binaryFlag)
-	if q.Freshness > Stale {
+	q.Binary, q.Consistency = mode&binaryFlag != 0, Consistency(mode&^binaryFlag)
+	if q.Consistency > Stale {
 		r.Fail("freshness")
 	}
 	q.Seen, q.Key = paxos.Slot(r.Uint("seen")), r.Rest()

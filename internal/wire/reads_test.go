@@ -15,8 +15,8 @@ import (
 func TestReadsRoundTrip(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		want := wire.Read{ID: rapid.Uint64().Draw(t, "id"), Timeout: time.Duration(rapid.Int64Range(0, 1<<40).Draw(t, "µs")) * time.Microsecond,
-			Freshness: wire.Freshness(rapid.IntRange(0, 2).Draw(t, "freshness")),
-			Binary:    rapid.Bool().Draw(t, "binary"), Seen: paxos.Slot(rapid.Uint64().Draw(t, "seen"))}
+			Consistency: wire.Consistency(rapid.IntRange(0, 2).Draw(t, "freshness")),
+			Binary:      rapid.Bool().Draw(t, "binary"), Seen: paxos.Slot(rapid.Uint64().Draw(t, "seen"))}
 		want.Key = []byte(rapid.String().Draw(t, "key"))
 		kind, content := onlyFrame(t, wire.AppendRead(nil, want, string(want.Key)))
 		got, err := wire.DecodeRead(content)
@@ -24,7 +24,7 @@ func TestReadsRoundTrip(t *testing.T) {
 			t.Fatalf("kind %d, %+v, %v", kind, got, err)
 		}
 		got.Key, want.Key = nil, nil
-		if got.ID != want.ID || got.Timeout != want.Timeout || got.Freshness != want.Freshness ||
+		if got.ID != want.ID || got.Timeout != want.Timeout || got.Consistency != want.Consistency ||
 			got.Binary != want.Binary || got.Seen != want.Seen {
 			t.Fatalf("%+v is decoded as %+v", want, got)
 		}
@@ -54,7 +54,7 @@ func onlyFrame(t *rapid.T, b []byte) (wire.Kind, []byte) {
 
 func TestMalformedReadIsRefused(t *testing.T) {
 	// [5:] skips the frame's length and kind.
-	whole := wire.AppendRead(nil, wire.Read{ID: 1, Timeout: time.Second, Freshness: wire.Stale}, "")[5:]
+	whole := wire.AppendRead(nil, wire.Read{ID: 1, Timeout: time.Second, Consistency: wire.Stale}, "")[5:]
 	for cut := range whole {
 		if _, err := wire.DecodeRead(whole[:cut]); !errors.Is(err, wire.ErrFrame) {
 			t.Errorf("cut at %d: %v", cut, err)

@@ -182,7 +182,7 @@ func FuzzWire(f *testing.F) {
 	f.Add(wire.AppendRefused(nil, 3, []byte("{}")))
 	f.Add(wire.AppendText(nil, wire.KindFault, "because"))
 	f.Add(wire.AppendRead(nil,
-		wire.Read{ID: 5, Timeout: time.Second, Freshness: wire.AfterSession, Binary: true, Seen: 1 << 33}, "key"))
+		wire.Read{ID: 5, Timeout: time.Second, Consistency: wire.AfterSession, Binary: true, Seen: 1 << 33}, "key"))
 	f.Add(wire.AppendAnswer(nil, wire.Answer{ID: 5, Status: 200, Head: []byte("Vary: Accept\r\n"), Body: []byte("value")}))
 	f.Add([]byte{0xff, 0xff, 0xff, 0xff, 1})
 	f.Fuzz(func(t *testing.T, b []byte) {

@@ -33,14 +33,14 @@ func (env *Env) StoreFlags(cmd *cobra.Command, timeoutUsage string, formats ...s
 // RetryUsage is the help text of --timeout for commands that retry until it ends.
 const RetryUsage = "how long to keep trying, such as 500ms or 1m (default 10s)"
 
-// Freshness holds the flags that select a read's consistency.
-type Freshness struct {
+// ConsistencyFlags holds the flags that select a read's consistency.
+type ConsistencyFlags struct {
 	name   string
 	maxAge time.Duration
 	token  string
 }
 
-func (f *Freshness) AddFlags(env *Env, cmd *cobra.Command) {
+func (f *ConsistencyFlags) AddFlags(env *Env, cmd *cobra.Command) {
 	cmd.Flags().StringVar(&f.name, "consistency", "linearizable", "linearizable, session, bounded or stale")
 	cmd.Flags().DurationVar(&f.maxAge, "max-age", 0, "with bounded: maximum age, such as 500ms")
 	cmd.Flags().StringVar(&f.token, "session-token", "", "with session: session_token of an earlier JSON answer")
@@ -48,7 +48,7 @@ func (f *Freshness) AddFlags(env *Env, cmd *cobra.Command) {
 }
 
 // Option returns the consistency that the flags name.
-func (f *Freshness) Option() (zero client.Consistency, _ error) {
+func (f *ConsistencyFlags) Option() (zero client.Consistency, _ error) {
 	if f.token != "" {
 		if f.name != "session" {
 			return zero, exit.Usagef("--session-token requires --consistency session")

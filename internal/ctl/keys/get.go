@@ -21,7 +21,7 @@ import (
 type getCmd struct {
 	*cli.Env
 	cli.SpanFlags
-	cli.Freshness
+	cli.ConsistencyFlags
 	revision uint64
 	limit    int
 	keysOnly bool
@@ -44,7 +44,7 @@ learner has.`,
 		ValidArgsFunction: completeKeys(env, 1),
 	}
 	g.SpanFlags.AddFlags(cmd)
-	g.Freshness.AddFlags(env, cmd)
+	g.ConsistencyFlags.AddFlags(env, cmd)
 	cmd.Flags().Uint64Var(&g.revision, "revision", 0, "read at this revision (default: latest)")
 	cmd.Flags().IntVar(&g.limit, "limit", 0, "maximum number of keys (default: all)")
 	cmd.Flags().BoolVar(&g.keysOnly, "keys-only", false, "leave the values out")

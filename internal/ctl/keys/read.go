@@ -17,7 +17,7 @@ import (
 )
 
 type readFlags struct {
-	cli.Freshness
+	cli.ConsistencyFlags
 	slot  uint64
 	from  string
 	limit int
@@ -36,7 +36,7 @@ name a --consistency. It is one page unless you give --all.`,
 	cmd.Flags().StringVar(&r.from, "from", "1", "SLOT or SLOT.POSITION to begin with")
 	cmd.Flags().IntVar(&r.limit, "limit", 100, "values of a page, 1 to 10000")
 	cmd.Flags().BoolVar(&r.all, "all", false, "all values from there on, not one page")
-	r.Freshness.AddFlags(env, cmd)
+	r.ConsistencyFlags.AddFlags(env, cmd)
 	env.NodeFlag(cmd)
 	env.RemoteFlags(cmd)
 	cmd.RunE = func(cmd *cobra.Command, _ []string) error {

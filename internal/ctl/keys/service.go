@@ -232,7 +232,7 @@ func unhealthyReason(i client.Instance) string {
 func optionalName(args []string) string { return strings.Join(args, "") }
 
 func serviceList(env *cli.Env) *cobra.Command {
-	var fresh cli.Freshness
+	var fresh cli.ConsistencyFlags
 	cmd := &cobra.Command{
 		Use: "list [NAME]", Short: "Shows the instances of one or all services.",
 		Example: "  paxosctl service list web",

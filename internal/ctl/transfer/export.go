@@ -26,7 +26,7 @@ import (
 
 type exportCmd struct {
 	*cli.Env
-	cli.Freshness
+	cli.ConsistencyFlags
 	prefix    string
 	format    formatFlag
 	revision  uint64
@@ -88,7 +88,7 @@ values/, locks/ and elections/ are left out unless --prefix names them.`,
 	cmd.Flags().StringVar(&f.prefix, "prefix", "", "only keys that begin with this")
 	cmd.Flags().Uint64Var(&f.revision, "revision", 0, "read at this revision (default: latest)")
 	cmd.Flags().BoolVar(&f.overwrite, "overwrite", false, "replace any existing FILE")
-	f.Freshness.AddFlags(env, cmd)
+	f.ConsistencyFlags.AddFlags(env, cmd)
 	f.format.add(env, cmd, "jsonl or csv (default: csv if FILE ends with .csv, else jsonl)")
 	env.StoreFlags(cmd, "time limit of each page (default 10s)")
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {

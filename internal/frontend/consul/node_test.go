@@ -22,7 +22,7 @@ const testTimeout = testutil.Patience
 
 // testNode is a front end over an in-memory store, with Consul's own client connected to it.
 type testNode struct {
-	*edgetest.Node
+	*edgetest.ClientService
 	t       *testing.T
 	server  *Server
 	address string
@@ -36,7 +36,7 @@ type testNode struct {
 }
 
 func newNode(t *testing.T) *testNode {
-	n := &testNode{Node: edgetest.New(t), t: t}
+	n := &testNode{ClientService: edgetest.New(t), t: t}
 	n.source, n.Store.Querier = n.Store.Querier, n
 	n.server = New(n.Parts)
 	n.server.MinTTL = 500 * time.Millisecond

@@ -91,7 +91,7 @@ func (s *Server) addRoute(pattern, auditVerb string, handle handler, bodyBytes i
 	s.routes = append(s.routes, route{method, path, auditVerb, handle, bodyBytes, s.Requests.Route(method, path)})
 }
 
-// Serve implements edge.Server.
+// Serve implements edge.FrontEnd.
 func (s *Server) Serve(l net.Listener) {
 	var running sync.WaitGroup
 	defer running.Wait()
@@ -99,7 +99,7 @@ func (s *Server) Serve(l net.Listener) {
 	s.Accept(s.serveCtx, l, func(c *edge.Conn) { s.conns.Put(c) })
 }
 
-// Shutdown implements edge.Server. Blocking reads are answered at once.
+// Shutdown implements edge.FrontEnd. Blocking reads are answered at once.
 func (s *Server) Shutdown(ctx context.Context) {
 	s.stop()
 	edge.ShutdownHTTP(ctx, s.http)

@@ -147,7 +147,7 @@ func TestWriteDetectsChangesAfterItsRead(t *testing.T) {
 	a, b := n.createSession(api.SessionEntry{}), n.createSession(api.SessionEntry{})
 	c := n.createSession(api.SessionEntry{})
 	parts := *n.Parts // a second client service, because the first would queue the write behind the read
-	parts.Store = store.New(n.Store.Node, n.Store.Querier, n.Store.Reads)
+	parts.Store = store.New(n.Store.Shared, n.Store.Querier, n.Store.Reads)
 	other := &testNode{t: t, address: edgetest.Serve(t, New(&parts))}
 	putAfterNextRead := func(path, body string) {
 		n.afterRead.Store(new(func() error {

@@ -19,7 +19,7 @@ import (
 
 // testServer is a server over a store in memory.
 type testServer struct {
-	*edgetest.Node
+	*edgetest.ClientService
 	t         *testing.T
 	ctx       context.Context
 	running   sync.WaitGroup
@@ -30,7 +30,7 @@ func newTestServer(t *testing.T) *testServer {
 	tcp, errTCP := net.Listen("tcp", "127.0.0.1:0")
 	udp, errUDP := net.ListenPacket("udp", "127.0.0.1:0")
 	testutil.Must(t, errTCP, errUDP)
-	s := &testServer{Node: edgetest.New(t), t: t, ctx: t.Context()}
+	s := &testServer{ClientService: edgetest.New(t), t: t, ctx: t.Context()}
 	s.addresses = map[string]string{"tcp": tcp.Addr().String(), "udp": udp.LocalAddr().String()}
 	s.running.Go(func() { (&Server{s.Catalog, s.Log, s.Store.Budget.Memory}).Serve(s.ctx, tcp, udp) })
 	t.Cleanup(s.running.Wait)

@@ -74,8 +74,8 @@ type Member struct {
 	Away bool
 }
 
-// Server is a front end.
-type Server interface {
+// FrontEnd is the server of etcd's or Consul's API.
+type FrontEnd interface {
 	// Serve answers on a listener until Shutdown.
 	Serve(net.Listener)
 	// Shutdown lets requests finish until ctx ends, and then closes all connections.

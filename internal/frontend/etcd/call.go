@@ -114,7 +114,7 @@ func (c *budgetedCall) identify() bool {
 
 // reportIfSlow passes a slow call to the slow log.
 func (c *budgetedCall) reportIfSlow() {
-	node, summary := c.server.store.Node, c.ticket.Timing.Summary()
+	node, summary := c.server.store.Shared, c.ticket.Timing.Summary()
 	if !node.Slow.IsSlow(summary.Took) {
 		return
 	}

@@ -20,7 +20,7 @@ import (
 
 // member is an etcd server over a store in memory, and a connection to it.
 type member struct {
-	*edgetest.Node
+	*edgetest.ClientService
 	pb.KVClient
 	t       *testing.T
 	ctx     context.Context
@@ -31,7 +31,7 @@ type member struct {
 func newMember(t *testing.T, prepare ...func(*etcd.Server)) *member {
 	ctx, cancel := context.WithTimeout(t.Context(), 2*time.Minute)
 	t.Cleanup(cancel)
-	m := &member{Node: edgetest.New(t), t: t, ctx: ctx}
+	m := &member{ClientService: edgetest.New(t), t: t, ctx: ctx}
 	s, err := etcd.New(m.Parts)
 	testutil.Must(t, err)
 	for _, p := range prepare {

@@ -150,7 +150,7 @@ func (s *Server) register(to *grpc.Server, leases *leaseService, snapshotting *s
 	healthpb.RegisterHealthServer(server, s.health)
 }
 
-// Serve implements edge.Server.
+// Serve implements edge.FrontEnd.
 func (s *Server) Serve(l net.Listener) {
 	var running sync.WaitGroup
 	defer running.Wait()
@@ -170,7 +170,7 @@ func (s *Server) Serve(l net.Listener) {
 	}, "h2")
 }
 
-// Shutdown implements edge.Server.
+// Shutdown implements edge.FrontEnd.
 func (s *Server) Shutdown(ctx context.Context) {
 	s.health.Shutdown()
 	s.stop(rpctypes.ErrGRPCStopped)

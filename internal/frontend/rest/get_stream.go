@@ -89,7 +89,8 @@ func (s *getStream) Take(_ wire.Kind, content []byte) error {
 		return nil
 	}
 	timeout := max(s.keys.Timeout(r.Timeout), time.Millisecond)
-	options := getOptions{store.Freshness{Consistency: consistencies[r.Freshness]}, s.keys.Settings.TicksUntil(timeout)}
+	options := getOptions{store.Freshness{Consistency: consistencies[r.Consistency]},
+		s.keys.Settings.TicksUntil(timeout)}
 	if options.freshness.Consistency == store.Session {
 		options.freshness.Seen = r.Seen
 	}

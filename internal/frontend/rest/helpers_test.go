@@ -189,7 +189,7 @@ func startNode(t testing.TB, book *addressBook, id paxos.NodeID, flags ...string
 		Node: &serve.Node{Settings: s.Settings, Started: time.Now(), Life: lifetime,
 			Budget: budget.New(budget.Limits{}, true)},
 		Measures: httpio.Measures{Requests: metricSet.Requests("requests", "Requests.", "seconds", "Their time.")}}
-	p := Parts{Shared: &store.Node{Node: endpoint.Node, Settings: s, Tokens: storetest.Tokens,
+	p := Parts{Shared: &store.Shared{Node: endpoint.Node, Settings: s, Tokens: storetest.Tokens,
 		Version: func() paxos.Number { return paxos.Reads }}} // the newest cluster version
 	role := routes.Role{Rules: store.Rules(store.LimitsOf(s)),
 		AwaitPoll: func(ctx context.Context, _ bool) { <-ctx.Done() },

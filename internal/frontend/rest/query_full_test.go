@@ -37,7 +37,7 @@ func TestQueryOutlastsTimeoutWhileLearnerSignalsProgress(t *testing.T) {
 	defer learner.Close()
 	s, _ := storetest.New(t)
 	s.Settings.Learners, s.Settings.RequestTimeout = []string{"learner1"}, time.Second
-	c := learners.New(s.Node, oneAddress(learner.Listener.Addr().String()), tlsnet.Dialer{}, nil)
+	c := learners.New(s.Shared, oneAddress(learner.Listener.Addr().String()), tlsnet.Dialer{}, nil)
 	defer c.Close()
 	if a, err := c.Query(t.Context(), store.Read{Timeout: timeout}, &store.Query{}); err != nil || a.Revision != 7 {
 		t.Errorf("Query = %+v, %v; want revision 7", a, err)

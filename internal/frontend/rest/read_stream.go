@@ -81,7 +81,7 @@ const groupsSearched = 4
 
 // groupFor returns the group for a read, or a new one. Timeouts that differ by less than a tick count as equal.
 func (s *readStream) groupFor(caller store.Caller, r wire.Read) *readGroup {
-	consistency, ticks := consistencies[r.Freshness], s.server.Settings.TicksUntil(r.Timeout)
+	consistency, ticks := consistencies[r.Consistency], s.server.Settings.TicksUntil(r.Timeout)
 	for i := len(s.groups) - 1; i >= max(0, len(s.groups)-groupsSearched); i-- {
 		if g := s.groups[i]; g.Read.Consistency == consistency && g.ticks == ticks &&
 			g.Read.Caller == caller {

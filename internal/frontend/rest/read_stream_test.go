@@ -40,8 +40,8 @@ func newLearner(t testing.TB) *testLearner {
 	lifetime, l.stop = context.WithCancel(context.Background())
 	var reader *store.Reader
 	l.store, reader = storetest.New(t)
-	n := store.Node{Settings: l.store.Settings,
-		Node: &serve.Node{Settings: l.store.Node.Node.Settings, Loop: l.store.Loop, Started: l.store.Started}}
+	n := store.Shared{Settings: l.store.Settings,
+		Node: &serve.Node{Settings: l.store.Node.Settings, Loop: l.store.Loop, Started: l.store.Started}}
 	n.Life = lifetime // it ends before the loop does
 	base := &httpio.Endpoint{Node: n.Node, Log: log, PartTimeout: httpio.PartTimeout}
 	l.stateReader = newStateReader(&storeio.Endpoint{Endpoint: base, Node: &n}, reader)
@@ -104,7 +104,7 @@ func (c streamClient) readAnswer(t testing.TB) wire.Answer {
 }
 
 func staleRead(id uint64, key string) []byte {
-	return wire.AppendRead(nil, wire.Read{ID: id, Timeout: time.Second, Freshness: wire.Stale}, key)
+	return wire.AppendRead(nil, wire.Read{ID: id, Timeout: time.Second, Consistency: wire.Stale}, key)
 }
 
 // An answer with status 0 tells the client service to repeat the read over HTTP.
@@ -117,7 +117,7 @@ func TestStreamRefersUnsupportedReadsToHTTP(t *testing.T) {
 		"no key":        staleRead(7, ""),
 		"a large value": staleRead(7, "large"),
 		"a slot that is not applied": wire.AppendRead(nil,
-			wire.Read{ID: 7, Timeout: time.Second, Freshness: wire.AfterSession, Seen: 1 << 40}, "k"),
+			wire.Read{ID: 7, Timeout: time.Second, Consistency: wire.AfterSession, Seen: 1 << 40}, "k"),
 	} {
 		c.send(t, frame)
 		if a := c.readAnswer(t); a.ID != 7 || a.Status != 0 {

@@ -24,7 +24,7 @@ import (
 
 // Parts holds the store's components in one node. Components that the node's role lacks are nil.
 type Parts struct {
-	Shared   *store.Node
+	Shared   *store.Shared
 	Reader   *store.Reader     // of a learner
 	Store    *store.Store      // of a client service
 	Learners *learners.Client  // of a client service

@@ -28,8 +28,8 @@ func newTestWriter(t testing.TB) *storeWriter {
 	s, _ := storetest.New(t)
 	log, err := logging.New(io.Discard, "error", "json", "client1")
 	testutil.Must(t, err)
-	base := &httpio.Endpoint{Node: s.Node.Node, Log: log, PartTimeout: httpio.PartTimeout}
-	return newStoreWriter(&storeio.Endpoint{Endpoint: base, Node: s.Node, Logins: s.Logins}, s)
+	base := &httpio.Endpoint{Node: s.Node, Log: log, PartTimeout: httpio.PartTimeout}
+	return newStoreWriter(&storeio.Endpoint{Endpoint: base, Node: s.Shared, Logins: s.Logins}, s)
 }
 
 type testResponse struct {

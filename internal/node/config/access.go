@@ -14,7 +14,7 @@ import (
 // --insecure allows that. Every start passes it, before the data directory is touched.
 //
 // It judges the node's own --tls-require, because an operator can lower the cluster's to that while the node runs.
-// Settings cannot show whether the store has users: see store.Node.NeedsUsers.
+// Settings cannot show whether the store has users: see store.Shared.NeedsUsers.
 func (s *Settings) CheckExposure(isReplica bool) error {
 	var cause string
 	switch {

@@ -39,7 +39,7 @@ func newTestRegistry(t *testing.T) *testRegistry {
 	s.Registry = New(Options{
 		Network:  network.New(network.OS()),
 		Settings: writes.Settings,
-		Store:    store.New(writes.Node, s, writes.Reads),
+		Store:    store.New(writes.Shared, s, writes.Reads),
 		IsOwn:    func(netip.AddrPort) bool { return false },
 		Log:      storetest.Log{TB: t},
 	})

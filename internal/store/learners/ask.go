@@ -52,8 +52,8 @@ func (c *Client) ask(ctx context.Context, q askOptions, try func(attempt) error)
 		if l == nil || len(tried) > 0 && (ctx.Err() != nil || q.isLongPoll && attemptTimeout <= 0) {
 			return failed.err()
 		}
-		if c.IsIsolated() && c.ownReader(l) == nil {
-			tried, failed.silent = append(tried, l), []string{string(c.Settings.ID) + " " + paxos.IsIsolated}
+		if c.node.IsIsolated() && c.ownReader(l) == nil {
+			tried, failed.silent = append(tried, l), []string{string(c.node.Settings.ID) + " " + paxos.IsIsolated}
 			continue
 		}
 		current, begun := attempt{l, c.beginRequest(l), max(attemptTimeout, time.Millisecond)}, time.Now()
@@ -96,7 +96,8 @@ func mayBeHealthy(err error) bool {
 // timedOutFromOverload reports whether the learner in this process has timed out while requests are queued for this
 // process's budget.
 func (c *Client) timedOutFromOverload(l *learner, err error) bool {
-	return isTimeout(err) && c.ownReader(l) != nil && (c.Budget.Memory.HasWaiters() || c.Budget.Processors.HasWaiters())
+	b := &c.node.Budget
+	return isTimeout(err) && c.ownReader(l) != nil && (b.Memory.HasWaiters() || b.Processors.HasWaiters())
 }
 
 // isTimeout reports whether an attempt has run out of time. Cancellation counts, because the attempt's timer cancels
@@ -114,7 +115,7 @@ type failures struct {
 }
 
 // noteRefusal keeps the last refusal, but prefers the refusal of a learner that is merely behind, because that learner
-// reaches a quorum. Of those it prefers serve.NotAppliedYet, which a login counts (store.MayBeAGuess).
+// reaches a quorum. Of those it prefers serve.NotAppliedYet, which a login counts (store.mayBeAGuess).
 func (f *failures) noteRefusal(err error) {
 	kept := serve.CodeOf(f.refusal)
 	if kept != serve.NotAppliedYet && (kept != serve.Behind || serve.CodeOf(err) == serve.NotAppliedYet) {
@@ -164,5 +165,5 @@ func (l *learner) describeSilence(waited time.Duration, err error) string {
 // timeoutWithMargin returns how long to wait for a learner that was given this timeout. A live learner replies by then,
 // if only with an error.
 func (c *Client) timeoutWithMargin(timeout time.Duration) time.Duration {
-	return timeout + min(timeout, c.Settings.RequestTimeout)/4
+	return timeout + min(timeout, c.node.Settings.RequestTimeout)/4
 }

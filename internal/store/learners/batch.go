@@ -19,7 +19,7 @@ func (c *Client) FindLocally(read store.Read, keys []store.KeyRead) (store.Sourc
 	if own == nil {
 		return store.Source{}, false
 	}
-	if read.Timeout = c.Timeout(read.Timeout); len(ranking.learners) > 1 {
+	if read.Timeout = c.node.Timeout(read.Timeout); len(ranking.learners) > 1 {
 		read.Timeout = max(read.Timeout/2, time.Millisecond) // as in ask, leave half of the time for the other learners
 	}
 	preempt := c.beginRequest(l)

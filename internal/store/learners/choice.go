@@ -100,7 +100,7 @@ func (r *ranking) choose(tried []*learner) (best *learner) {
 }
 
 func (c *Client) isCurrent(r *ranking) bool {
-	return r.learners != nil && r.changed == c.book.Changed() && r.configuration == c.Loop.Configuration() &&
+	return r.learners != nil && r.changed == c.book.Changed() && r.configuration == c.node.Loop.Configuration() &&
 		r.cluster == c.dialer.Lineage()
 }
 
@@ -135,19 +135,19 @@ func (c *Client) ranking() *ranking {
 // rank builds a ranking. First comes the learner of this machine, or else the learners on this host, which save a round
 // trip. The other members follow, in an order that depends on this node's id.
 func (c *Client) rank() *ranking {
-	r := &ranking{changed: c.book.Changed(), configuration: c.Loop.Configuration(), cluster: c.dialer.Lineage()}
-	configuration := c.Configuration() // read after r's fields, so no change is missed
+	r := &ranking{changed: c.book.Changed(), configuration: c.node.Loop.Configuration(), cluster: c.dialer.Lineage()}
+	configuration := c.node.Configuration() // read after r's fields, so no change is missed
 	members := configuration.Learners
 	if !configuration.Complete() {
 		members = configuration.Before.Learners
 	}
-	first := slices.Index(members, c.Settings.ID.Neighbour(paxos.LearnerRole))
+	first := slices.Index(members, c.node.Settings.ID.Neighbour(paxos.LearnerRole))
 	hasOwn := first >= 0
 	if !hasOwn {
-		first = int(crc32.ChecksumIEEE([]byte(c.Settings.ID))) % len(members)
+		first = int(crc32.ChecksumIEEE([]byte(c.node.Settings.ID))) % len(members)
 	}
 	var near, far, joining []*learner
-	self := c.book.Addresses(c.Settings.ID)
+	self := c.book.Addresses(c.node.Settings.ID)
 	for _, id := range paxos.Union(members[first:], members[:first], configuration.Learners) {
 		for _, address := range c.book.Addresses(id) {
 			switch l := c.learnerAt(id, address, r.cluster); {

@@ -24,7 +24,7 @@ func newClientAt(t *testing.T, id paxos.NodeID, address string) *Client {
 	s, _ := storetest.New(t)
 	s.Settings.ID, s.Settings.Learners = id, []string{"m1-learner", "m2-learner", "m3-learner"}
 	book := fixedBook{id: address, "m1-learner": "a:1", "m2-learner": "b:2", "m3-learner": "b:3"}
-	c := New(s.Node, book, tlsnet.Dialer{}, nil)
+	c := New(s.Shared, book, tlsnet.Dialer{}, nil)
 	t.Cleanup(c.Close)
 	return c
 }
@@ -75,7 +75,7 @@ func TestAJoiningLearnerIsAskedLastEvenOnTheSameHost(t *testing.T) {
 	}
 	for _, id := range []paxos.NodeID{"client1", "m1-client"} {
 		c := newClientAt(t, id, "a:9")
-		c.Loop = node.New(node.Options{Role: configuredRole{configuration: joining}, Now: time.Now})
+		c.node.Loop = node.New(node.Options{Role: configuredRole{configuration: joining}, Now: time.Now})
 		if got := askOrder(c.ranking()); slices.Index(got, "a:1") != 2 {
 			t.Errorf("%s asks %v, want a:1 last", id, got)
 		}

@@ -36,7 +36,6 @@ type AddressBook interface {
 
 // Client asks learners. Its methods may be called concurrently.
 type Client struct {
-	*store.Node
 	Watches *store.WatchLimit // open watches and waits
 	// Own returns the reader of the learner in this process, or nil while that learner is not running. Own itself may
 	// be nil.
@@ -44,6 +43,7 @@ type Client struct {
 	// IsDead reports whether gossip considers a node dead. The address book must signal each change. IsDead may be nil.
 	IsDead func(paxos.NodeID) bool
 
+	node     *store.Shared
 	served   *metrics.OpenCounts // counts the answers, by learner; may be nil
 	book     AddressBook
 	dialer   tlsnet.Dialer
@@ -63,9 +63,9 @@ type Client struct {
 }
 
 // New returns a client. It connects when it is first used.
-func New(n *store.Node, book AddressBook, dialer tlsnet.Dialer, served *metrics.OpenCounts) *Client {
+func New(n *store.Shared, book AddressBook, dialer tlsnet.Dialer, served *metrics.OpenCounts) *Client {
 	c := &Client{
-		Node:    n,
+		node:    n,
 		Watches: &store.WatchLimit{Budget: &n.Budget},
 		served:  served,
 		book:    book,

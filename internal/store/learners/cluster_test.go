@@ -31,7 +31,7 @@ func TestLearnerOfAnotherClusterNeverAnswers(t *testing.T) {
 	s, _ := storetest.New(t)
 	s.Settings.Learners = []string{"learner1"}
 	s.Settings.RequestTimeout = 10 * time.Second
-	c := New(s.Node, fixedBook{"learner1": foreign.address},
+	c := New(s.Shared, fixedBook{"learner1": foreign.address},
 		tlsnet.Dialer{Cluster: func() paxos.Lineage { return ours }}, nil)
 	defer c.Close()
 	ctx, read := t.Context(), store.Read{Timeout: 2 * time.Second}

@@ -23,7 +23,7 @@ const passwordTimeouts = 3
 func (c *Client) Login(ctx context.Context, proof store.Credentials, ttl time.Duration) (store.Login, error) {
 	r := &request{method: http.MethodPost, path: "/auth/login", parameters: url.Values{"ttl": {ttl.String()}},
 		header: http.Header{}, token: proof.Token}
-	timeout := c.Timeout(0)
+	timeout := c.node.Timeout(0)
 	switch {
 	case proof.Token != "":
 	case proof.Certificate != "":
@@ -34,7 +34,7 @@ func (c *Client) Login(ctx context.Context, proof store.Credentials, ttl time.Du
 		timeout = min(passwordTimeouts*timeout, serve.MaxTimeout)
 	}
 	var answer api.Login
-	version := c.Version() // the learner's is rarely lower
+	version := c.node.Version() // the learner's is rarely lower
 	err := c.ask(ctx, askOptions{timeout: timeout}, func(at attempt) error {
 		response, err := c.fetchOne(ctx, at, r)
 		if err != nil {

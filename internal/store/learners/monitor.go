@@ -68,7 +68,7 @@ func (c *Client) needsProbe(l *learner) bool {
 
 // probe makes a linearizable read at l, and returns l's condition.
 func (c *Client) probe(l *learner) int32 {
-	timeout := c.Timeout(0) * 2 / 3
+	timeout := c.node.Timeout(0) * 2 / 3
 	end := time.Now().Add(timeout)
 	if l.stream.Stream() == nil {
 		if opening := l.stream.Open(); opening != nil {
@@ -111,11 +111,11 @@ func (c *Client) untilCutOff(ctx context.Context) (context.Context, context.Canc
 	go func() {
 		for left := max(c.timeToCutOff(), probeEvery); left > 0 && ctx.Err() == nil; left = c.timeToCutOff() {
 			// Lag's timeout does not count the time in which this process waits for a CPU.
-			pause, stop := c.Lag.WithTimeout(ctx, left)
+			pause, stop := c.node.Lag.WithTimeout(ctx, left)
 			<-pause.Done()
 			stop()
 		}
-		cancel(c.CutOffError())
+		cancel(c.node.CutOffError())
 	}()
 	return ctx, func() { cancel(nil) }
 }
@@ -127,5 +127,5 @@ func (c *Client) timeToCutOff() time.Duration {
 		return probeEvery / 2
 	}
 	// since is the start of the first probe that failed. The network may have been cut up to probeEvery before that.
-	return c.CutOffAfter() - probeEvery - time.Since(*since)
+	return c.node.CutOffAfter() - probeEvery - time.Since(*since)
 }

@@ -61,7 +61,7 @@ func newMachineClient(t *testing.T) (c *Client, near, far *fakeLearner) {
 	s, _ := storetest.New(t)
 	s.Settings.ID, s.Settings.Learners = "m1-client", []string{"m1-learner", "m2-learner"}
 	near, far = newFakeLearner(t), newFakeLearner(t)
-	c = New(s.Node, fixedBook{"m1-learner": near.address, "m2-learner": far.address}, tlsnet.Dialer{}, nil)
+	c = New(s.Shared, fixedBook{"m1-learner": near.address, "m2-learner": far.address}, tlsnet.Dialer{}, nil)
 	t.Cleanup(c.Close)
 	return c, near, far
 }

@@ -29,7 +29,7 @@ func (c *Client) Query(ctx context.Context, read store.Read, q *store.Query) (a 
 	defer times.Begin().End(step)
 	begun := time.Now()
 	read.Consistency = cmp.Or(read.Consistency, store.Linearizable)
-	options := askOptions{timeout: c.Timeout(read.Timeout), isCounted: q.Kind != store.QueryFeed}
+	options := askOptions{timeout: c.node.Timeout(read.Timeout), isCounted: q.Kind != store.QueryFeed}
 	err := c.ask(ctx, options, func(at attempt) (err error) {
 		a, err = c.queryOne(ctx, at, read, q)
 		a.Source = store.Source{Consistency: read.Consistency, Learner: at.id, Revision: a.Revision,
@@ -50,7 +50,7 @@ func (c *Client) queryOne(ctx context.Context, at attempt, read store.Read, q *s
 	if own := c.ownReader(at.learner); own != nil && q.Kind != store.QueryFeed {
 		return queryLocal(ctx, at, own, read, q)
 	}
-	if key, only := q.OnlyKey(); only && len(key) <= c.Settings.MaxKeyBytes && read.Consistency != store.Bounded {
+	if key, only := q.OnlyKey(); only && len(key) <= c.node.Settings.MaxKeyBytes && read.Consistency != store.Bounded {
 		if a, err := c.readOnStream(&at, read, key); !errors.Is(err, errNeedsRequest) {
 			return a, err
 		}

@@ -46,8 +46,8 @@ func (c *Client) fetchOne(ctx context.Context, at attempt, r *request) (*Respons
 // holdConnection charges a connection to a learner to the user's budget. ok is false if the budget has no room.
 func (c *Client) holdConnection(ctx context.Context) (release func(), ok bool) {
 	caller := budget.TicketOf(ctx).Caller()
-	file := budget.Hold{Account: c.Budget.Files, Caller: caller}
-	memory := budget.Hold{Account: c.Budget.Open, Caller: caller}
+	file := budget.Hold{Account: c.node.Budget.Files, Caller: caller}
+	memory := budget.Hold{Account: c.node.Budget.Open, Caller: caller}
 	release = func() { file.Release(); memory.Release() }
 	if ok = caller == "" || file.Try(1) && memory.Try(budget.ConnectionBytes); !ok {
 		release()
@@ -119,7 +119,7 @@ func (c *Client) Place(ctx context.Context, read store.Read, q kv.Queue, place s
 	// Return as soon as the node begins to stop, so that the caller still has time to leave the queue.
 	ctx, cancel := c.untilCutOff(ctx)
 	defer cancel()
-	defer context.AfterFunc(c.Life, cancel)()
+	defer context.AfterFunc(c.node.Life, cancel)()
 	r := &request{path: store.QueuePath(q, place.Name), parameters: query, token: read.Caller.Token,
 		header: http.Header{"Prefer": {storeio.Minimal}}}
 	err := c.retry(ctx, read.Timeout, func(timeout time.Duration) (done bool, err error) {
@@ -199,8 +199,9 @@ func (c *Client) retry(ctx context.Context, timeout time.Duration,
 // AwaitPlace is like Forward, for a user who waits in the queue of a lock or an election. The wait counts against the
 // limits on files and watches, and ends when this node is cut off (see untilCutOff).
 func (c *Client) AwaitPlace(ctx context.Context, read store.Read, header http.Header, to *url.URL) (*Response, error) {
-	defer budget.TimingOf(ctx).Restart()                                     // the caller has asked for this wait
-	file := budget.Hold{Account: c.Budget.Files, Caller: read.Caller.Name()} // the wait has a connection to its learner
+	defer budget.TimingOf(ctx).Restart() // the caller has asked for this wait
+	// The wait has a connection to its learner.
+	file := budget.Hold{Account: c.node.Budget.Files, Caller: read.Caller.Name()}
 	if !file.Try(1) {
 		return nil, store.ErrWatches
 	}
@@ -225,6 +226,6 @@ func (c *Client) AwaitPlace(ctx context.Context, read store.Read, header http.He
 // Limits returns a learner's limits. The request needs no login.
 func (c *Client) Limits(ctx context.Context) (api.Limits, error) {
 	var health struct{ Limits api.Limits }
-	err := c.get(ctx, askOptions{timeout: c.Timeout(0), isCounted: true}, &request{path: "/health"}, &health)
+	err := c.get(ctx, askOptions{timeout: c.node.Timeout(0), isCounted: true}, &request{path: "/health"}, &health)
 	return health.Limits, err
 }

@@ -77,9 +77,10 @@ func (c *Client) readOnStream(at *attempt, read store.Read, key string) (store.A
 	}
 	defer p.free()
 	begun := time.Now()
-	p.Read = wire.Read{Timeout: at.timeout, Freshness: freshness(read.Consistency), Binary: true, Seen: read.Seen}
+	p.Read = wire.Read{Timeout: at.timeout, Consistency: wireConsistency(read.Consistency),
+		Binary: true, Seen: read.Seen}
 	p.key, p.token = key, read.Caller.Token
-	p.Deadline, p.Batch = begun.Add(c.timeoutWithMargin(at.timeout)), p.Freshness == wire.Linearizable
+	p.Deadline, p.Batch = begun.Add(c.timeoutWithMargin(at.timeout)), p.Consistency == wire.Linearizable
 	switch err := stream.Do(at.preempt, &p.Call, p); {
 	case errors.Is(err, errFull), errors.Is(err, context.DeadlineExceeded):
 		return store.Answer{}, err
@@ -102,8 +103,8 @@ func decodeFrame(a wire.Answer) (store.Answer, error) {
 	return decodeAnswer(store.QueryRead, bytes.Clone(a.Body), string(bytes.TrimSpace(age)))
 }
 
-// freshness converts a consistency to its form on a stream.
-func freshness(c store.Consistency) wire.Freshness {
+// wireConsistency converts a consistency to its form on a stream.
+func wireConsistency(c store.Consistency) wire.Consistency {
 	switch c {
 	case store.Stale:
 		return wire.Stale

@@ -34,7 +34,7 @@ func (silentLearner) RoundTrip(r *http.Request) (*http.Response, error) {
 // openSilentStream opens a stream to the first learner, which is silent. The stream has room for one read.
 func openSilentStream(t *testing.T) (*Client, attempt) {
 	c := newClientAt(t, "client1", "")
-	c.Settings.Learners, c.book = []string{"learner1"}, singleBook{}
+	c.node.Settings.Learners, c.book = []string{"learner1"}, singleBook{}
 	l := c.ranking().learners[0]
 	l.stream.Transport, l.stream.Window = silentLearner{}, 1
 	<-l.stream.Open()
@@ -75,7 +75,7 @@ func TestQueryWithoutRoomReportsOverload(t *testing.T) {
 	defer learner.Close()
 	s, _ := storetest.New(t)
 	s.Settings.Learners = []string{"learner1"}
-	c := New(s.Node, fixedBook{"learner1": learner.Listener.Addr().String()}, tlsnet.Dialer{}, nil)
+	c := New(s.Shared, fixedBook{"learner1": learner.Listener.Addr().String()}, tlsnet.Dialer{}, nil)
 	defer c.Close()
 	(&budget.Hold{Account: c.queryLimit}).Force(maxConcurrentQueries)
 	_, err := c.Query(t.Context(), store.Read{Timeout: time.Millisecond}, &store.Query{})
@@ -88,7 +88,7 @@ func TestQueryCallsTheOwnLearnerOnlyIfItIsAMember(t *testing.T) {
 	for member, want := range map[string]bool{"m1-learner": true, "learner1": false} {
 		s, reader := storetest.New(t)
 		s.Settings.ID, s.Settings.Learners = "m1-client", []string{member}
-		c := New(s.Node, singleBook{}, tlsnet.Dialer{}, nil)
+		c := New(s.Shared, singleBook{}, tlsnet.Dialer{}, nil)
 		c.Own = func() *store.Reader { return reader }
 		if got := c.ownReader(c.ranking().learners[0]) != nil; got != want {
 			t.Errorf("member %s: uses the in-process learner = %t, want %t", member, got, want)

@@ -18,7 +18,7 @@ import (
 // Endpoint holds what all REST handlers of the store share: the node's part of the store, and its cache of logins.
 type Endpoint struct {
 	*httpio.Endpoint
-	Node   *store.Node
+	Node   *store.Shared
 	Logins *store.LoginCache // nil at nodes that serve no keys
 }
 

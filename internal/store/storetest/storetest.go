@@ -37,7 +37,7 @@ func New(t testing.TB) (*store.Store, *store.Reader) {
 	}
 	loop := node.New(node.Options{Role: role, Network: discardNetwork{}, Tick: settings.Tick, Now: time.Now})
 	ctx, cancel := context.WithCancel(context.Background())
-	n := &store.Node{Settings: settings, Tokens: Tokens, Version: func() paxos.Number { return paxos.Reads },
+	n := &store.Shared{Settings: settings, Tokens: Tokens, Version: func() paxos.Number { return paxos.Reads },
 		Node: &serve.Node{Settings: settings.Settings, Loop: loop, Started: time.Now(), Life: ctx,
 			Budget: budget.New(budget.Limits{}, true)}}
 	reader := store.NewReader(n, role.machine)
@@ -160,5 +160,5 @@ type discardNetwork struct{}
 
 func (discardNetwork) Send([]paxos.Envelope) {}
 
-// Tokens is store.Node.Tokens for a node without gossip.
+// Tokens is store.Shared.Tokens for a node without gossip.
 func Tokens() tokens.Source { return tokens.Source{Secrets: [][]byte{nil}} }

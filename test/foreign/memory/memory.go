@@ -36,7 +36,7 @@ type Cluster struct {
 	Members []*Member
 
 	t             testing.TB
-	node          *edgetest.Node
+	node          *edgetest.ClientService
 	progressEvery time.Duration
 }
 
@@ -118,7 +118,7 @@ func (m *Member) Start() error {
 	nodeSettings := *settings.Settings
 	nodeSettings.ID, settings.Settings = m.id, &nodeSettings
 	registry := metrics.New(string(m.id), string(paxos.ClientRole))
-	parts.Settings, parts.Store = &settings, store.New(first.Node, c, first.Reads)
+	parts.Settings, parts.Store = &settings, store.New(first.Shared, c, first.Reads)
 	parts.Store.Logins = first.Logins
 	parts.Status, parts.Metrics = c.status, registry.Handler()
 	parts.Requests = registry.Requests(requestsMetric, "Requests.", "seconds", "Their time.")

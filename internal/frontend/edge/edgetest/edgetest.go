@@ -25,8 +25,8 @@ import (
 // StateLimit is what Parts.Limits returns as the limit on the state. Nothing enforces it.
 const StateLimit = 1 << 30
 
-// Node is a client service whose cluster is one state machine.
-type Node struct {
+// ClientService is a client service whose cluster is one state machine.
+type ClientService struct {
 	*edge.Parts
 	Reader *store.Reader
 	// CurrentStatus holds the status that Parts.Status returns. Tests may replace it.
@@ -34,9 +34,9 @@ type Node struct {
 }
 
 // New returns a node with an empty store. The node stops when the test ends.
-func New(t testing.TB) *Node {
+func New(t testing.TB) *ClientService {
 	s, reader := storetest.New(t)
-	n := &Node{Reader: reader}
+	n := &ClientService{Reader: reader}
 	n.CurrentStatus.Store(&edge.Status{
 		Cluster:   paxos.ClusterID{1},
 		Leader:    "127.0.0.1:3001",
@@ -74,7 +74,7 @@ func (f failingWriter) Write(b []byte) (int, error) {
 }
 
 // Serve runs s on a free local port until the test ends, and returns the address.
-func Serve(t testing.TB, s edge.Server) string {
+func Serve(t testing.TB, s edge.FrontEnd) string {
 	l, err := net.Listen("tcp", "127.0.0.1:0")
 	if err != nil {
 		t.Fatal(err)

@@ -13,8 +13,8 @@ import (
 	"paxos/paxos"
 )
 
-// Node holds the state that the store's components in one node share.
-type Node struct {
+// Shared holds the settings, logs and state that the store's components in one node share.
+type Shared struct {
 	*serve.Node
 	Settings *storeconfig.Settings // extends those of serve.Node
 	Audit    *auditlog.Log         // nil for none
@@ -32,7 +32,7 @@ type Node struct {
 }
 
 // Limits returns the limits in the settings.
-func (n *Node) Limits() kv.Limits { return LimitsOf(n.Settings) }
+func (n *Shared) Limits() kv.Limits { return LimitsOf(n.Settings) }
 
 // LimitsOf returns the limits in s.
 func LimitsOf(s *storeconfig.Settings) kv.Limits {
