@@ -139,7 +139,9 @@ func (r *ndjsonRequest) read() {
 		switch {
 		case err == nil && len(bytes.TrimSpace(text)) == 0: // skip empty lines
 		case err == nil:
-			r.submitLine(text)
+			if !r.submitLine(text) {
+				return
+			}
 		case errors.Is(err, io.EOF) && len(text) == 0:
 			if r.awaitsLastKey {
 				r.refuse(httpio.BadRequest(errTruncatedExport, "the keys so far were submitted; export the file again"),
@@ -194,22 +196,27 @@ func (r *ndjsonRequest) endError(err error) error {
 }
 
 // submitLine submits a line, which has one command or, if line feeds were lost, several. If any of them is invalid, it
-// submits none.
-func (r *ndjsonRequest) submitLine(text []byte) {
+// submits none. It reports whether the following lines may be read.
+func (r *ndjsonRequest) submitLine(text []byte) bool {
 	c, err := r.readLine(text)
 	switch {
 	case err == nil:
 		r.start(c)
+	case !r.isImport && isExportLine(text):
+		// The export's other lines may have only a key and a value, and would then be appended to the log of values.
+		r.refuse(httpio.BadRequest(errExportLine, importHint), keyNamedIn(text))
+		return false
 	case !r.hasSeveralCommands(text):
 		r.refuse(err, keyNamedIn(text))
 	default:
 		for object := range jsonlines.Objects(text) {
 			if c, err = r.readLine(object); err != nil || !r.awaitCapacity() {
-				return
+				break
 			}
 			r.start(c)
 		}
 	}
+	return true
 }
 
 // start submits the command of the current line.

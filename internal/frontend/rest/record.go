@@ -6,13 +6,14 @@ import (
 	"strings"
 
 	"paxos/client/api"
+	"paxos/internal/base/jsonlines"
 	"paxos/internal/kv"
 	"paxos/internal/node/httpio"
 	"paxos/paxos"
 )
 
-// record is a key in the form in which reads return it, such as a line of paxosctl get --prefix KEY -o ndjson. Posting
-// a record puts that key.
+// record is a key in the form in which reads return it, such as a line of paxosctl get --prefix KEY -o ndjson. With
+// ?import, posting a record puts that key.
 type record struct {
 	Key         string        `json:"key"`
 	KeyBase64   api.Bytes     `json:"key_base64"`
@@ -38,32 +39,42 @@ const (
 		`curl needs --data-binary, since -d removes the line feeds`
 	valueHint = `a value was added to the log, under "key" as its idempotency key; ` +
 		`to set keys of the store, post such lines to /kv?import`
+	importHint     = "to set these keys, post the lines to /kv?import"
 	endedLeaseHint = `the key's lease has ended: omit "lease" to keep the key permanently, ` +
 		`or first grant the lease again under its id, with POST /lease`
 	reservedKeyHint = `nothing was written for this line: values, locks and elections are not imported; ` +
 		`post {"value":"…"} to add a value to the log`
 )
 
-var errTruncatedExport = errors.New(
-	`the export is cut off: its first key announces a key with "last":true, and there is none`)
+var (
+	errTruncatedExport = errors.New(
+		`the export is cut off: its first key announces a key with "last":true, and there is none`)
+	errExportLine = errors.New("the line is an exported key, not a command; the following lines were not read")
+)
 
-// isExported reports whether the record comes from a read. No command has these fields.
-func (r *record) isExported() bool { return r.Create != nil || r.Mod != nil || r.Version != nil }
+// isExportLine reports whether a line begins with a record that has a field of a read or an export, which no command
+// has.
+func isExportLine(line []byte) bool {
+	for object := range jsonlines.Objects(line) {
+		var r record
+		return paxos.StrictJSON(object, &r) == nil &&
+			(r.Create != nil || r.Mod != nil || r.Version != nil || r.First || r.Last || r.Leased)
+	}
+	return false
+}
 
-// readLine reads a line of /kv or /send. In an import, each line is a record.
+// readLine reads a line of /kv or /send: a record in an import, and a command otherwise.
 func (req *ndjsonRequest) readLine(b []byte) (*pendingCommand, error) {
-	s, imported := req.server, req.isImport
-	var commandErr error
-	if !imported {
-		var c *pendingCommand
-		if c, commandErr = s.readCommand(b); commandErr == nil {
-			return c, nil
+	s := req.server
+	if !req.isImport {
+		c, err := s.readCommand(b)
+		if err != nil {
+			return nil, httpio.BadRequest(err, commandHint)
 		}
+		return c, nil
 	}
 	var r record
-	if err := paxos.StrictJSON(b, &r); !imported && (err != nil || !r.isExported()) {
-		return nil, httpio.BadRequest(commandErr, commandHint)
-	} else if err != nil {
+	if err := paxos.StrictJSON(b, &r); err != nil {
 		return nil, httpio.BadRequest(err, recordHint)
 	}
 	req.awaitsLastKey = (req.awaitsLastKey || r.First) && !r.Last

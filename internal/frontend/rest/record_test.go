@@ -100,17 +100,33 @@ func TestAnExportCanBePostedBack(t *testing.T) {
 		"over several lines": pretty, "over several lines with CR LF": strings.ReplaceAll(pretty, "\n", "\r\n"),
 		"as an array over several lines": "[\n" + strings.ReplaceAll(pretty, "\n}\n", "\n},\n") + "]",
 	} {
-		for _, path := range []string{"/kv", "/kv?import"} {
-			r, b := w.client.call(t, http.MethodDelete, "/kv/?prefix&all", nil)
-			decode[client.Written](t, r.StatusCode, b, http.StatusOK)
-			if _, kinds := w.postLines(t, path, body, ndjson...); kinds != strings.Repeat("written ", len(lines)) {
-				t.Errorf("%s, %s: %s", path, what, kinds)
-			}
-			if got := w.dumpKeys(t); got != want {
-				t.Errorf("%s, %s: the store is %s, not %s", path, what, got, want)
-			}
+		r, b := w.client.call(t, http.MethodDelete, "/kv/?prefix&all", nil)
+		decode[client.Written](t, r.StatusCode, b, http.StatusOK)
+		w.wantExportRefused(t, body)
+		if _, kinds := w.postLines(t, "/kv?import", body, ndjson...); kinds != strings.Repeat("written ", len(lines)) {
+			t.Errorf("%s: %s", what, kinds)
+		}
+		if got := w.dumpKeys(t); got != want {
+			t.Errorf("%s: the store is %s, not %s", what, got, want)
 		}
 	}
+}
+
+// wantExportRefused posts an export without ?import, and requires one refusal that leaves the store empty.
+func (w *testCluster) wantExportRefused(t *testing.T, body string) {
+	t.Helper()
+	list, kinds := w.postLines(t, "/kv", body, ndjson...)
+	if kinds != "bad-request " || !strings.Contains(list[0].Problem.Hint, "/kv?import") || w.dumpKeys(t) != "{}" {
+		t.Errorf("%q without ?import: %s, and the store is %s", body, kinds, w.dumpKeys(t))
+	}
+}
+
+// Only the first and the last line of paxosctl export differ from commands that append a value to the log.
+func TestExportWithoutImportAppendsNoValue(t *testing.T) {
+	t.Parallel()
+	newTestCluster(t).wantExportRefused(t, `{"key":"a","value":"1","first":true}
+{"key":"b","value":"2"}
+{"key":"c","value":"3","last":true}`)
 }
 
 // Lines of the form {"key":…,"value":…} set keys only if they are posted with ?import. Each is then answered with
@@ -162,14 +178,12 @@ func TestImportNamesTheRefusedLines(t *testing.T) {
 		`{"key":"","value":"1"` + revisions:                        "a key is needed",
 		`{"key":"a","value":"1","value_base64":"MQ=="` + revisions: "exclude each other",
 	} {
-		for _, path := range []string{"/kv", "/kv?import"} {
-			list, kinds := w.postLines(t, path, line+"\n"+`{"key":"z","value":"1"`+revisions, ndjson...)
-			if !strings.HasSuffix(kinds, " written ") || list[0].Problem == nil {
-				t.Fatalf("%s %s: %s", path, line, kinds)
-			}
-			if detail, _ := storeio.CompactJSON(list[0].Problem); !strings.Contains(string(detail), want) {
-				t.Errorf("%s %s: %s does not say %s", path, line, detail, want)
-			}
+		list, kinds := w.postLines(t, "/kv?import", line+"\n"+`{"key":"z","value":"1"`+revisions, ndjson...)
+		if !strings.HasSuffix(kinds, " written ") || list[0].Problem == nil {
+			t.Fatalf("%s: %s", line, kinds)
+		}
+		if detail, _ := storeio.CompactJSON(list[0].Problem); !strings.Contains(string(detail), want) {
+			t.Errorf("%s: %s does not say %s", line, detail, want)
 		}
 	}
 	for body, want := range map[string]string{`{"value":"1"}`: "a key is needed",
