@@ -42,7 +42,7 @@ func (s *storeWriter) PostMany(c *gin.Context) error {
 	}
 	imported, err := httpio.Flag(c, "import")
 	if err != nil {
-		return httpio.BadRequest(err, "")
+		return err
 	}
 	if imported || isNDJSON(c) {
 		return s.postLines(c, timeout, imported)

@@ -61,7 +61,7 @@ func Flag(c *gin.Context, name string) (bool, error) {
 	case text == "false" || text == "0":
 		return false, nil
 	}
-	return false, fmt.Errorf("parameter %s: %q is neither true nor false", name, text)
+	return false, BadRequest(fmt.Errorf("parameter %s: %.40q is neither true nor false", name, text), "")
 }
 
 // Limit reads ?limit=, the number of items in a page, from 1 to maximum. The default is fallback.

@@ -94,7 +94,7 @@ func (s *Server) getChosen(c *gin.Context) error {
 func (s *Server) getSnapshot(c *gin.Context) error {
 	latest, err := httpio.Flag(c, "latest")
 	if err != nil {
-		return httpio.BadRequest(err, "")
+		return err
 	}
 	if latest {
 		if err := s.AwaitRead(c.Request.Context(), s.Timeout(0)); err != nil {

@@ -34,7 +34,7 @@ func (s *Server) initRoute(g Group, path string) {
 	g.POST(path, func(c *gin.Context) error {
 		force, err := httpio.Flag(c, "force")
 		if err != nil {
-			return httpio.BadRequest(err, "")
+			return err
 		}
 		timeout, err := s.ParseTimeout(c)
 		if err != nil {
