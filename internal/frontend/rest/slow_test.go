@@ -112,7 +112,7 @@ func TestLongAnswerOutlastsTheReadDeadline(t *testing.T) {
 	t.Parallel()
 	n := startNode(t, newAddressBook(), "learner1")
 	server := httptest.NewUnstartedServer(n.routeServer.HTTP.Handler)
-	server.Config.ReadTimeout = 50 * time.Millisecond
+	server.Config.ReadTimeout, server.Config.ReadHeaderTimeout = 50*time.Millisecond, testTimeout
 	server.Start()
 	t.Cleanup(server.Close)
 	for path, emitEvent := range map[string]func(){
