@@ -1,16 +1,11 @@
 package manifests
 
 import (
-	"maps"
-	"os"
-	"path/filepath"
-	"regexp"
 	"slices"
 	"strings"
 	"testing"
 
 	networkingv1 "k8s.io/api/networking/v1"
-	"sigs.k8s.io/yaml"
 
 	"paxos/paxos"
 )
@@ -34,31 +29,6 @@ func messagePaths() (list []string) {
 	}
 }
 
-// clientPaths returns all paths of a client service, from its API description. internal/frontend/rest compares that
-// description with the routes.
-func clientPaths(t *testing.T) (list []string) {
-	t.Helper()
-	text, err := os.ReadFile(filepath.Join(repository, "internal/frontend/rest/openapi.yaml"))
-	if err != nil {
-		t.Fatal(err)
-	}
-	var api struct {
-		Paths map[string]map[string]any `json:"paths"`
-	}
-	if err := yaml.Unmarshal(text, &api); err != nil {
-		t.Fatal(err)
-	}
-	for _, p := range slices.Sorted(maps.Keys(api.Paths)) {
-		for _, operation := range api.Paths[p] {
-			if o, _ := operation.(map[string]any); o != nil && slices.Contains(o["x-roles"].([]any), any("client")) {
-				list = append(list, p)
-				break
-			}
-		}
-	}
-	return list
-}
-
 // paths are the paths of an Ingress.
 type paths = []networkingv1.HTTPIngressPath
 
@@ -76,10 +46,9 @@ func matchingPath(list paths, request string) string {
 	return ""
 }
 
-var pathParameter = regexp.MustCompile(`\{[a-z]+\}`)
-
-// checkIngress checks that every path for users leads to the client services, and that no other path is routed.
-func checkIngress(r *rendering, all []string) []string {
+// checkIngress checks that every path leads to the client services, and that no internal path is routed. A test of
+// internal/frontend/rest checks that the paths are those of the routes for users.
+func checkIngress(r *rendering) []string {
 	var f findings
 	for _, in := range objectsOf[*networkingv1.Ingress](r) {
 		if len(in.Annotations) > 0 || in.Spec.IngressClassName != nil {
@@ -90,19 +59,9 @@ func checkIngress(r *rendering, all []string) []string {
 			continue
 		}
 		list := in.Spec.Rules[0].HTTP.Paths
-		used := map[string]bool{}
 		for _, p := range list {
 			if s := p.Backend.Service; s == nil || s.Name != "client" || s.Port.Name != "http" {
 				f.addf("%s leads elsewhere than to the port http of client", p.Path)
-			}
-		}
-		for _, p := range all {
-			if slices.Contains(internalPaths, p) || slices.Contains(messagePaths(), p) || strings.HasPrefix(p, "/ui/") {
-				continue
-			}
-			to := matchingPath(list, pathParameter.ReplaceAllString(p, "x"))
-			if used[to] = true; to == "" {
-				f.addf("%s is a user's, and is not routed", p)
 			}
 		}
 		for _, p := range slices.Concat(internalPaths, messagePaths(), []string{"", "/any"}) {
@@ -112,27 +71,16 @@ func checkIngress(r *rendering, all []string) []string {
 				}
 			}
 		}
-		for _, p := range list {
-			if !used[p.Path] {
-				f.addf("nothing goes to %s", p.Path)
-			}
-		}
 	}
 	return f
 }
 
 func TestIngressRoutesOnlyUserPaths(t *testing.T) {
-	all := clientPaths(t)
-	for _, p := range append(internalPaths, "/notify", "/proposed", "/refused", "/surveyed") {
-		if !slices.Contains(all, p) {
-			t.Errorf("the API description of a client service lacks %s", p)
-		}
-	}
 	r := getRendering(t, basePlus+"ingress")
 	if n := len(objectsOf[*networkingv1.Ingress](r)); n != 1 {
 		t.Fatalf("there are %d Ingresses, want 1", n)
 	}
-	for _, finding := range checkIngress(r, all) {
+	for _, finding := range checkIngress(r) {
 		t.Error(finding)
 	}
 	add := func(path string, kind networkingv1.PathType) func(paths) paths {
@@ -147,38 +95,20 @@ func TestIngressRoutesOnlyUserPaths(t *testing.T) {
 		"/gossip/nodes is no user's":          add("/gossip", networkingv1.PathTypePrefix),
 		"/view-logs is no user's":             add("/view-logs", networkingv1.PathTypeExact),
 		"/metrics is no user's":               add("/metrics", networkingv1.PathTypeExact),
-		"nothing goes to /scan":               add("/scan", networkingv1.PathTypeExact),
 		"leads elsewhere":                     func(l paths) paths { l[0].Backend.Service.Name = "learner1"; return l },
-		"/kv/{key} is a user's":               setPathType("/kv", networkingv1.PathTypeExact),
-		"/lease/{id}/keepalive is a user's":   setPathType("/lease", networkingv1.PathTypeExact),
-	}
-	for i, p := range objectsOf[*networkingv1.Ingress](r)[0].Spec.Rules[0].HTTP.Paths {
-		defects[p.Path] = func(l paths) paths { return slices.Delete(l, i, i+1) }
 	}
 	annotated := r.clone()
 	objectsOf[*networkingv1.Ingress](annotated)[0].Annotations = map[string]string{
 		"nginx.ingress.kubernetes.io/proxy-buffering": "off"}
-	if found := strings.Join(checkIngress(annotated, all), "\n"); !strings.Contains(found, "one controller") {
+	if found := strings.Join(checkIngress(annotated), "\n"); !strings.Contains(found, "one controller") {
 		t.Errorf("an annotation of one controller is accepted: %q", found)
 	}
 	for wantText, mutate := range defects {
 		broken := r.clone()
 		http := objectsOf[*networkingv1.Ingress](broken)[0].Spec.Rules[0].HTTP
 		http.Paths = mutate(http.Paths)
-		if found := strings.Join(checkIngress(broken, all), "\n"); !strings.Contains(found, wantText) {
+		if found := strings.Join(checkIngress(broken), "\n"); !strings.Contains(found, wantText) {
 			t.Errorf("no finding contains %q: %q", wantText, found)
 		}
-	}
-	t.Logf("%d paths of client services, %d defects planted", len(all), len(defects))
-}
-
-func setPathType(path string, kind networkingv1.PathType) func(paths) paths {
-	return func(l paths) paths {
-		for i := range l {
-			if l[i].Path == path {
-				l[i].PathType = &kind
-			}
-		}
-		return l
 	}
 }

@@ -3,9 +3,11 @@ package rest
 import (
 	"net/http"
 	"net/http/httptest"
+	"slices"
 	"strings"
 	"testing"
 
+	"paxos/internal/node/routes"
 	"paxos/paxos"
 )
 
@@ -42,7 +44,8 @@ func TestAllowListsTheMethodsThatHaveARoute(t *testing.T) {
 			r.Engine.ServeHTTP(w, httptest.NewRequest(http.MethodPatch, path, nil))
 			allow := w.Header().Get("Allow")
 			for _, method := range []string{"GET", "HEAD", "POST", "PUT", "DELETE"} {
-				if want := r.Has(method, path); strings.Contains(allow, method) != want {
+				want := slices.ContainsFunc(r.Routes, func(k routes.Route) bool { return k.Matches(method, path) })
+				if strings.Contains(allow, method) != want {
 					t.Errorf("%s at %s allows %q; it has a route for %s: %v", path, id, allow, method, want)
 				}
 			}

@@ -25,18 +25,16 @@ func (s *Server) audit(class routes.Class) gin.HandlerFunc {
 		if s.Node.Audit == nil || class != routes.Peers && s.isRelayed(httpio.Peer(c.Request.Context())) {
 			return
 		}
-		route := strings.TrimSuffix(c.FullPath(), "/*key")
 		httpio.BeforeAnswer(c, func() {
-			isRead := c.Request.Method == http.MethodGet || c.Request.Method == http.MethodHead || route == "/query"
+			method := c.Request.Method
+			isRead := method == http.MethodGet || method == http.MethodHead || c.FullPath() == "/query"
 			isUpgrade := c.Writer.Status() == http.StatusSwitchingProtocols
 			// Skip the opening of a stream of messages or commands, and an identified user's write, which is a command.
 			if !isRead && (isUpgrade || class == routes.User && storeio.IsIdentified(c)) {
 				return
 			}
-			e := storeio.CallerOf(c).AuditEntry(c.Request.Method + " " + route)
-			if span, named := s.spanOf(c, route); named {
-				e.Keys = []auditlog.Key{auditlog.KeyOf(span)}
-			}
+			e := storeio.CallerOf(c).AuditEntry(verbOf(c))
+			e.Keys = s.keysOf(c)
 			revision, _ := strconv.ParseUint(c.Writer.Header().Get(api.HeaderRevision), 10, 64) // 0 if there is none
 			s.AuditRequest(e, c.Writer.Status(), revision)
 		})
@@ -46,33 +44,55 @@ func (s *Server) audit(class routes.Class) gin.HandlerFunc {
 // isRelayed reports whether a request is a client service's read at this learner, on behalf of a user. The client
 // service audits such a read itself.
 func (s *Server) isRelayed(peer certs.Names) bool {
-	return s.reads != nil && peer.HasRole(paxos.ClientRole)
+	return s.state != nil && peer.HasRole(paxos.ClientRole)
 }
 
-// spanOf returns the keys that a request names in its path or query.
-func (s *Server) spanOf(c *gin.Context, route string) (span kv.Span, named bool) {
-	switch route {
-	case "/kv", "/changes":
-		span, err := s.PathSpan(c)
-		return span, err == nil
-	case "/usage":
-		prefix, err := s.PathKey(c)
-		return kv.Prefix(prefix), err == nil
-	case "/watch":
-		w, err := s.ParseWatch(c)
-		return w.Span, err == nil
-	case "/read", "/get-values", "/send":
-		// Without a key, these routes use the append-only log of values.
-		if key, given := c.GetQuery("key"); given {
-			return kv.Span{Key: key}, s.CheckKey(key) == nil
-		}
-		return kv.ValueSpan(), true
-	case "/lock/:name":
-		name, err := storeio.QueueName(c)
-		return kv.Locks.Span(name), err == nil
-	case "/election/:name":
-		name, err := storeio.QueueName(c)
-		return kv.Elections.Span(name), err == nil
+// verbOf returns the name of a request in the audit log and the slow log, such as GET /kv.
+func verbOf(c *gin.Context) string {
+	return c.Request.Method + " " + strings.TrimSuffix(c.FullPath(), "/*key")
+}
+
+// keysOf returns the keys that a request names, or nil if it names none or is malformed.
+func (s *Server) keysOf(c *gin.Context) []auditlog.Key {
+	key := routes.Key{Method: c.Request.Method, Path: c.FullPath()}
+	if key.Method == http.MethodHead {
+		key.Method = http.MethodGet
 	}
-	return kv.Span{}, false
+	if parse := s.keyParsers[key]; parse != nil {
+		if span, err := parse(c); err == nil {
+			return []auditlog.Key{auditlog.KeyOf(span)}
+		}
+	}
+	return nil
+}
+
+// keyParser returns the keys that a request names in its path or query.
+type keyParser func(*gin.Context) (kv.Span, error)
+
+func (s *Server) pathPrefix(c *gin.Context) (kv.Span, error) {
+	prefix, err := s.PathKey(c)
+	return kv.Prefix(prefix), err
+}
+
+func (s *Server) watchedKeys(c *gin.Context) (kv.Span, error) {
+	w, err := s.ParseWatch(c)
+	return w.Span, err
+}
+
+// keyOrValues returns the parameter key. Without it, a request uses the append-only log of values.
+func (s *Server) keyOrValues(c *gin.Context) (kv.Span, error) {
+	if key, given := c.GetQuery("key"); given {
+		return kv.Span{Key: key}, s.CheckKey(key)
+	}
+	return kv.ValueSpan(), nil
+}
+
+func lockKeys(c *gin.Context) (kv.Span, error) {
+	name, err := storeio.QueueName(c)
+	return kv.Locks.Span(name), err
+}
+
+func electionKeys(c *gin.Context) (kv.Span, error) {
+	name, err := storeio.QueueName(c)
+	return kv.Elections.Span(name), err
 }

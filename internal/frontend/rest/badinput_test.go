@@ -12,6 +12,7 @@ import (
 	"testing"
 
 	"paxos/internal/node/httpio"
+	"paxos/internal/node/routes"
 	"paxos/paxos"
 	"paxos/test/support/testutil"
 )
@@ -140,9 +141,7 @@ func TestEveryEndpointRefusesUnknownInput(t *testing.T) {
 			if r.Header.Get("Allow") == "" {
 				t.Errorf("PATCH %s: no Allow header", path)
 			}
-			if path == "/outcome/0000000000000001" || strings.HasPrefix(path, "/kv") || path == "/changes/k" ||
-				path == "/usage/k" || strings.HasPrefix(path, "/quotas") ||
-				slices.Contains([]string{"/lease", "/election", "/lock", "/ui", "/ui/static/*file"}, path) {
+			if slices.ContainsFunc(n.routes, func(r routes.Route) bool { return r.Matches(r.Method, path+"/") }) {
 				continue // with a slash it is another path
 			}
 			r, b = n.call(t, http.MethodGet, path+"/", nil)

@@ -21,59 +21,56 @@ import (
 // /outcome burns a command, by its idempotency key or by its session and sequence number.
 
 // badNumbers are values that every numeric parameter refuses.
-var badNumbers = []string{"-1", tooLarge64, "x", "", "1.5", "0x10", "1e3", "%20", "+1", "１"}
+var badNumbers = []string{"-1", tooLarge64, "x", "", "1.5", "0x10", "1e3", " ", "+1", "１"}
 
+// badParameters has values that every route refuses, by the name of the parameter.
+var badParameters = map[string][]string{
+	"after": badNumbers, "back": badNumbers, "from": badNumbers, "revision": badNumbers, "sequence": badNumbers,
+	"since": badNumbers, "token": badNumbers,
+	"limit":    append(badNumbers, "0", "10001"),
+	"position": append(badNumbers, "4294967296"),
+	"slot":     badNumbers,
+	"timeout":  {"x", "-1s", "0s", "1h", "5", ""},
+	"kind":     {"nonsense", "prepare,nonsense"},
+	"format":   {"xml", "\x00"},
+	"follow":   {"2", "true", ""},
+	"session":  {"1", "x", "", "-1"},
+
+	"consistency": {"x", "", "bounded"}, "max_age": {"x", "1s"}, "session_token": {"x", ""}, "page": {"x", ""},
+	"keys_only": {"x"}, "count_only": {"x"}, "initial": {"x"}, "prev": {"x"}, "newest": {"x"}, "latest": {"x"},
+}
+
+// The test sets each declared parameter of each read to its bad values, in the route's example. It also sets each to a
+// value that grows when a client service escapes it for a learner. No value may make a node fail.
 func TestBadParametersAreRefused(t *testing.T) {
 	t.Parallel()
 	w := newTestCluster(t)
-	all := w.all()
-	type parameter struct {
-		nodes []*testNode
-		path  string
-		name  string
-		bad   []string
-	}
-	list := []parameter{
-		{all, "/view-logs", "kind", []string{"nonsense", "prepare,nonsense"}},
-		{all, "/view-logs", "format", []string{"xml", "%00"}},
-		{all, "/view-logs", "follow", []string{"2", "true", ""}},
-		{[]*testNode{w.client}, "/read", "timeout", []string{"x", "-1s", "0s", "1h", "5", ""}},
-		{[]*testNode{w.acceptor}, "/highest", "timeout", []string{"x", "-1s"}},
-		{[]*testNode{w.learner}, "/outcome", "session", []string{"1", "x", "", "-1"}},
-		{[]*testNode{w.learner}, "/outcome?session=0000000000000001&", "sequence", badNumbers},
-	}
-	for _, name := range []string{"since", "limit"} {
-		list = append(list, parameter{all, "/view-logs", name, badNumbers})
-	}
-	for _, name := range []string{"from", "position", "limit", "slot"} {
-		list = append(list, parameter{[]*testNode{w.learner}, "/get-values", name, badNumbers},
-			parameter{[]*testNode{w.client}, "/read", name, badNumbers})
-	}
-	list = append(list, parameter{[]*testNode{w.learner, w.client}, "/get-values", "position", nil},
-		parameter{[]*testNode{w.learner}, "/get-values", "position", []string{"4294967296"}},
-		parameter{[]*testNode{w.learner}, "/get-values", "slot", []string{"18446744073709551615"}},
-		parameter{[]*testNode{w.learner}, "/chosen", "from", badNumbers},
-		parameter{[]*testNode{w.learner}, "/chosen", "limit", append(badNumbers, "0", "10001")},
-		parameter{[]*testNode{w.client}, "/get-responses", "limit", append(badNumbers, "0", "10001")},
-		parameter{[]*testNode{w.client}, "/read", "limit", []string{"0", "10001"}})
-	for _, p := range list {
-		for _, n := range p.nodes {
-			for _, value := range p.bad {
-				if strings.TrimLeft(value, "0123456789") != "" && !strings.Contains(value, "%") {
-					value = url.QueryEscape(value)
+	huge := strings.Repeat("*", httpio.SmallRequestBytes/2)
+	for _, n := range w.all() {
+		for _, route := range n.routes {
+			if route.Method != http.MethodGet {
+				continue
+			}
+			e, _ := exampleOf(n, route.Method, route.Path)
+			path, query, _ := strings.Cut(e.path, "?")
+			for _, name := range route.Parameters {
+				others, err := url.ParseQuery(query)
+				testutil.Must(t, err)
+				others.Del(name)
+				target := path + "?" + others.Encode() + "&" + name + "="
+				for _, value := range badParameters[name] {
+					r, b := n.call(t, http.MethodGet, target+url.QueryEscape(value), nil)
+					wantProblem(t, fmt.Sprintf("%s%s at %s", target, value, n.id), r, b, http.StatusBadRequest)
 				}
-				path := p.path + "?" + p.name + "=" + value
-				if strings.Contains(p.path, "?") {
-					path = p.path + p.name + "=" + value
+				if r, _ := n.call(t, http.MethodHead, target+huge, nil); r.StatusCode >= 500 {
+					t.Errorf("%s with a huge value at %s: %s", target, n.id, r.Status)
 				}
-				r, b := n.call(t, http.MethodGet, path, nil)
-				wantProblem(t, fmt.Sprintf("%s at %s", path, n.id), r, b, http.StatusBadRequest)
 			}
 		}
-	}
-	for _, n := range all {
 		n.wantHealthy(t)
 	}
+	r, b := w.learner.call(t, http.MethodGet, "/get-values?slot=18446744073709551615", nil)
+	wantProblem(t, "a slot that cannot be awaited", r, b, http.StatusBadRequest)
 }
 
 func TestTheLargestNumbersAreAnswered(t *testing.T) {

@@ -16,7 +16,12 @@ import (
 
 // GetChanges answers GET /changes/KEY: the newest changes of a key or a range, and who made them.
 func (s *stateReader) GetChanges(c *gin.Context) error {
-	span, limit, err := s.ParseChanges(c)
+	const defaultLimit, maxLimit = 100, 1000
+	span, err := s.PathSpan(c)
+	if err != nil {
+		return httpio.BadRequest(err, "for example /changes/config/port, or /changes/config/?prefix")
+	}
+	limit, err := httpio.Limit(c, defaultLimit, maxLimit)
 	if err != nil {
 		return err
 	}

@@ -263,7 +263,7 @@ func TestNDJSONAnswersAllLinesWhenTheBodyEnds(t *testing.T) {
 		}
 	}
 	s.want("end")
-	if waiting := w.client.server.writes.Store().InflightBytes(); waiting != 0 {
+	if waiting := w.client.server.parts.Store.InflightBytes(); waiting != 0 {
 		t.Errorf("%d bytes of commands are still in flight", waiting)
 	}
 }
@@ -315,7 +315,7 @@ func TestNDJSONStopsReadingWhileAnswersAreUnread(t *testing.T) {
 		t.Errorf("%d lines were taken, and no answer was read", sent)
 	}
 	testutil.Until(t, "no command is in flight", func() bool {
-		return w.client.server.writes.Store().InflightBytes() == 0
+		return w.client.server.parts.Store.InflightBytes() == 0
 	})
 	w.client.wantHealthy(t)
 }

@@ -25,7 +25,7 @@ func TestMirrorsEqualTheStoreAtEveryRevision(t *testing.T) {
 	seed := testutil.Seed(t)
 	ctx, cancel := context.WithTimeout(t.Context(), 3*testTimeout)
 	defer cancel()
-	s := w.client.server.writes.Store()
+	s := w.client.server.parts.Store
 	workload, err := storetest.NewWorkload(ctx, s, seed)
 	testutil.Must(t, err)
 	c, err := client.New([]string{w.client.address})

@@ -152,7 +152,7 @@ func TestWatchOfInitialKeysSurvivesALearnerFailure(t *testing.T) {
 	flags := []string{"--learners", "learner2"}
 	w := newTestCluster(t, flags...)
 	first, second := w.learner, w.startLearner(t, "learner2", flags...)
-	s := w.client.server.writes.Store()
+	s := w.client.server.parts.Store
 	workload, err := storetest.NewWorkload(t.Context(), s, 0)
 	testutil.Must(t, err)
 	if r, _ := w.client.call(t, http.MethodGet, "/kv?prefix", nil); r.Header.Get(client.HeaderLearner) == "learner2" {
@@ -174,7 +174,7 @@ func TestWatchOfInitialKeysSurvivesALearnerFailure(t *testing.T) {
 		testutil.Must(t, workload.Run(ctx, 10))
 	}}
 	// The mirror takes the initial keys in the watch's own goroutine, so the learner stops between two pages.
-	stream, err := w.client.server.relay.store.Subscribe(ctx, store.Subscription{
+	stream, err := w.client.server.keys.store.Subscribe(ctx, store.Subscription{
 		Watch: store.Watch{Span: kv.Prefix(storetest.MirroredPrefix)}, Initial: true,
 	})
 	testutil.Must(t, err)

@@ -82,7 +82,7 @@ func TestSortAndFilterAreAllowedOnlyInQueries(t *testing.T) {
 	w.raiseVersion(t)
 	for _, r := range []kv.Range{{Sort: kv.Sort{Descending: true}}, {Filter: kv.Filter{MinMod: 2}}} {
 		r.Span = kv.Prefix("")
-		_, streamed := w.client.server.writes.Store().CheckStreamed(store.Call{Timeout: testTimeout},
+		_, streamed := w.client.server.parts.Store.CheckStreamed(store.Call{Timeout: testTimeout},
 			kv.Encode(kv.Txn{Then: []kv.Op{{Range: &r}}}))
 		if streamed == nil || !strings.Contains(streamed.Error(), "a sort or a filter") {
 			t.Errorf("a command with the range %+v got %v, want a refusal", r, streamed)

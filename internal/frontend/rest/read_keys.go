@@ -40,7 +40,7 @@ func (k *keyReader) GetKV(c *gin.Context) error {
 func (k *keyReader) GetRead(c *gin.Context) error {
 	key, given := c.GetQuery("key")
 	if !given {
-		if err := httpio.RefuseOrphanParameters(c, storeio.KeyParameters, "key"); err != nil {
+		if err := httpio.RefuseOrphanParameters(c, []string{"revision"}, "key"); err != nil {
 			return err
 		}
 		return k.replyValues(c, true)

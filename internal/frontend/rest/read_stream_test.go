@@ -46,12 +46,12 @@ func newLearner(t testing.TB) *testLearner {
 	base := &httpio.Endpoint{Node: n.Node, Log: log, PartTimeout: httpio.PartTimeout}
 	l.stateReader = newStateReader(&storeio.Endpoint{Endpoint: base, Node: &n}, reader)
 	engine := httpio.NewEngine()
-	engine.Handle(http.MethodGet, "/kv", httpio.Handle(l.Streams().Open))
+	engine.Handle(http.MethodGet, "/kv", httpio.Handle(l.streams.Open))
 	l.http = httptest.NewServer(engine)
 	t.Cleanup(func() {
 		l.stop()
 		l.http.Close()
-		l.Streams().Cut()
+		l.streams.Cut()
 	})
 	return l
 }
@@ -212,7 +212,7 @@ func TestWindowBoundsReadsInFlight(t *testing.T) {
 	l := newLearner(t)
 	c := l.openStream(t)
 	inFlight := func() int {
-		_, reads := l.Streams().Count()
+		_, reads := l.streams.Count()
 		return reads
 	}
 	held, release := make(chan struct{}), make(chan struct{})
@@ -264,7 +264,7 @@ func TestStoppingLearnerEndsItsStreamsAtOnce(t *testing.T) {
 	}
 	near, far := net.Pipe()
 	defer func() { _, _ = near.Close(), far.Close() }()
-	err := l.Streams().Serve(streams.NewConn(near, nil), &storeio.StreamCaller{})
+	err := l.streams.Serve(streams.NewConn(near, nil), &storeio.StreamCaller{})
 	if err == nil || !strings.Contains(err.Error(), "is stopping") {
 		t.Errorf("Serve of a new stream = %v, want the error that the node is stopping", err)
 	}
@@ -282,8 +282,8 @@ func FuzzStream(f *testing.F) {
 			_, _ = client.Write(b)
 			_ = client.Close()
 		}()
-		_ = l.Streams().Serve(streams.NewConn(server, nil), &storeio.StreamCaller{}) // any error is fine
-		if open, reads := l.Streams().Count(); open != 0 || reads != 0 {
+		_ = l.streams.Serve(streams.NewConn(server, nil), &storeio.StreamCaller{}) // any error is fine
+		if open, reads := l.streams.Count(); open != 0 || reads != 0 {
 			t.Errorf("%d streams with %d reads are open", open, reads)
 		}
 	})

@@ -11,44 +11,19 @@ import (
 	"github.com/gin-gonic/gin"
 
 	"paxos/client/api"
+	"paxos/internal/kv"
 	"paxos/internal/node/httpio"
 	"paxos/internal/store"
 	"paxos/internal/store/learners"
 	"paxos/internal/store/storeio"
 )
 
-// relay answers reads at a client service.
+// relay answers reads at a client service by asking a learner. It neither chooses that learner nor retries:
+// internal/store/learners does.
 type relay struct {
-	*keyReader
-	Learners *learners.Client
+	*storeio.Endpoint
+	learners *learners.Client
 }
-
-// GetChanges forwards GET /changes.
-func (r *relay) GetChanges(c *gin.Context) error {
-	if _, _, err := r.ParseChanges(c); err != nil {
-		return err
-	}
-	return r.forwardRead(c)
-}
-
-// GetRevision forwards GET /revision.
-func (r *relay) GetRevision(c *gin.Context) error {
-	if _, err := httpio.Number(c, "back", 0); err != nil {
-		return err
-	}
-	return r.forwardRead(c)
-}
-
-// GetUsage forwards GET /usage.
-func (r *relay) GetUsage(c *gin.Context) error {
-	if _, _, err := r.ParseUsage(c); err != nil {
-		return err
-	}
-	return r.forwardRead(c)
-}
-
-// GetQuotas forwards GET /quotas.
-func (r *relay) GetQuotas(c *gin.Context) error { return r.forwardRead(c) }
 
 // GetOutcomeOfKey answers GET /outcome/KEY.
 func (r *relay) GetOutcomeOfKey(c *gin.Context) error {
@@ -71,34 +46,13 @@ func (r *relay) GetOutcomeOfName(c *gin.Context) error {
 
 func (r *relay) forwardOutcome(c *gin.Context, query url.Values) error {
 	maps.Copy(query, c.Request.URL.Query())
-	return r.forward(c, r.Learners.Forward, url.URL{Path: "/outcome", RawQuery: query.Encode()})
+	return r.forward(c, r.learners.Forward, url.URL{Path: "/outcome", RawQuery: query.Encode()})
 }
 
-// GetAuth forwards GET /auth.
-func (r *relay) GetAuth(c *gin.Context) error { return r.forwardRead(c) }
-
-// GetUsers forwards GET /auth/users.
-func (r *relay) GetUsers(c *gin.Context) error { return r.forwardRead(c) }
-
-// GetRoles forwards GET /auth/roles.
-func (r *relay) GetRoles(c *gin.Context) error { return r.forwardRead(c) }
-
-// GetUser forwards GET /auth/users/NAME.
-func (r *relay) GetUser(c *gin.Context) error { return r.forwardNamed(c) }
-
-// GetRole forwards GET /auth/roles/NAME.
-func (r *relay) GetRole(c *gin.Context) error { return r.forwardNamed(c) }
-
-func (r *relay) forwardNamed(c *gin.Context) error {
-	if _, err := storeio.UserName(c, "name"); err != nil {
-		return err
-	}
-	return r.forwardRead(c)
-}
-
-// forwardRead forwards a request to the learner's route of the same name.
-func (r *relay) forwardRead(c *gin.Context) error {
-	return r.forward(c, r.Learners.Forward, *c.Request.URL)
+// passOn forwards a request to the learner's route of the same name, with the caller's credential. The learner checks
+// the request and the caller's rights.
+func (r *relay) passOn(c *gin.Context) error {
+	return r.forward(c, r.learners.Forward, *c.Request.URL)
 }
 
 // forwarder is learners.Client.Forward or AwaitPlace.
@@ -110,6 +64,11 @@ func (r *relay) forward(c *gin.Context, send forwarder, to url.URL) error {
 	read, err := r.ParseRead(c)
 	if err != nil {
 		return err
+	}
+	// A learner's HTTP server would refuse a longer request without a problem in JSON, and so look broken.
+	if size := len(to.EscapedPath()) + len(to.Query().Encode()); size > httpio.SmallRequestBytes {
+		return httpio.BadRequest(kv.Oversize("the escaped path and query have %d bytes, at most %d are allowed",
+			size, httpio.SmallRequestBytes), "")
 	}
 	header := http.Header{}
 	for _, name := range []string{"Prefer", api.HeaderToken} {

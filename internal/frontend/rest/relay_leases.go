@@ -13,9 +13,6 @@ import (
 	"paxos/internal/store/storeio"
 )
 
-// GetLeases forwards GET /lease.
-func (r *relay) GetLeases(c *gin.Context) error { return r.forwardRead(c) }
-
 // GetLease answers GET /lease/ID.
 func (r *relay) GetLease(c *gin.Context) error {
 	id, err := storeio.LeaseID(c)
@@ -23,7 +20,7 @@ func (r *relay) GetLease(c *gin.Context) error {
 		return err
 	}
 	return r.queryOrForward(c, func(ctx context.Context, read store.Read) error {
-		a, err := r.Learners.Query(ctx, read, &store.Query{Kind: store.QueryLease, Lease: id, LeaseKeys: true})
+		a, err := r.learners.Query(ctx, read, &store.Query{Kind: store.QueryLease, Lease: id, LeaseKeys: true})
 		if err != nil {
 			return err
 		}
@@ -51,11 +48,11 @@ func (r *relay) GetQueue(q kv.Queue) httpio.Handler {
 			return err
 		}
 		if token != 0 {
-			return r.forward(c, r.Learners.AwaitPlace, *c.Request.URL)
+			return r.forward(c, r.learners.AwaitPlace, *c.Request.URL)
 		}
 		return r.queryOrForward(c, func(ctx context.Context, read store.Read) error {
 			keys := store.Page{Range: kv.Range{Span: q.Span(name)}, Bytes: queueBytes}
-			page, source, err := keys.Read(ctx, r.Learners, read)
+			page, source, err := keys.Read(ctx, r.learners, read)
 			if err != nil {
 				return err
 			} else if page.More {
@@ -81,7 +78,7 @@ func (r *relay) queryOrForward(c *gin.Context, reply func(context.Context, store
 	ctx := c.Request.Context()
 	err = httpio.TicketOf(c).Fit(ctx, func() error { return reply(ctx, read) })
 	if errors.Is(err, errIncomplete) || serve.IsAnswerTooLarge(err) || serve.CodeOf(err) == kv.FailDenied {
-		return r.forwardRead(c)
+		return r.passOn(c)
 	}
 	return err
 }

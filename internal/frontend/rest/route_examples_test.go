@@ -25,19 +25,11 @@ type routeExample struct {
 	hasPreconditions bool // preconditions apply to the key that the route reads or writes
 }
 
-// routeExamples has a request for every route, by "METHOD /path" as in the router. The example for GET also serves
-// HEAD.
+// routeExamples has a request for each route, by "METHOD /path" as in the router. The example for GET also serves HEAD.
+// A GET needs none if it answers its samplePath with 200.
 var routeExamples = map[string]routeExample{
-	"GET /health":                    {path: "/health", status: 200},
-	"GET /livez":                     {path: "/livez", status: 200},
-	"GET /readyz":                    {path: "/readyz", status: 200},
 	"GET /view-logs":                 {path: "/view-logs?limit=1", status: 200},
-	"GET /metrics":                   {path: "/metrics", status: 200},
-	"GET /openapi.yaml":              {path: "/openapi.yaml", status: 200},
-	"GET /gossip/nodes":              {path: "/gossip/nodes", status: 200},
 	"POST /gossip":                   {path: "/gossip", body: `{"join":[]}`, status: 400},
-	"GET /leader":                    {path: "/leader", status: 200},
-	"GET /highest":                   {path: "/highest", status: 200},
 	"GET /slots":                     {path: "/slots?limit=1", status: 200},
 	"GET /labels":                    {path: "/labels?limit=1", status: 200},
 	"GET /ui/api/values":             {path: "/ui/api/values?limit=16", status: 200},
@@ -46,13 +38,10 @@ var routeExamples = map[string]routeExample{
 	"POST /hold":                {path: "/hold?for=0s", status: 400, ignoresBody: true},
 	"DELETE /hold":              {path: "/hold", status: 200, ignoresBody: true},
 	"GET /ui":                   {path: "/ui", status: 302},
-	"GET /ui/":                  {path: "/ui/", status: 200},
 	"GET /ui/static/*file":      {path: "/ui/static/main.js", status: 200},
-	"GET /ui/api/feed":          {path: "/ui/api/feed", status: 200},
 	"GET /ui/api/log":           {path: "/ui/api/log?limit=1", status: 200},
 	"GET /ui/api/slots/:slot":   {path: "/ui/api/slots/1", status: 200},
 	"GET /ui/api/nodes/:id":     {path: "/ui/api/nodes/none", status: 404},
-	"GET /ui/api/scenes":        {path: "/ui/api/scenes", status: 200},
 	"POST /ui/api/scenes/:name": {path: "/ui/api/scenes/none", status: 404, ignoresBody: true},
 	"POST /ui/api/next":         {path: "/ui/api/next", status: 204, ignoresBody: true},
 	// Faults can be injected only into a local cluster, which this is not.
@@ -61,24 +50,17 @@ var routeExamples = map[string]routeExample{
 	"GET /kv":               {path: "/kv?prefix", status: 200},
 	"GET /kv/*key":          {path: "/kv/k", status: 200, hasPreconditions: true},
 	"GET /read":             {path: "/read?limit=1", status: 200},
-	"GET /services":         {path: "/services", status: 200},
 	"POST /services": {path: "/services", body: `{"name":"web","lease":"00000000000000ab"}`,
 		status: 404},
-	"GET /lease":          {path: "/lease", status: 200},
-	"GET /lease/:id":      {path: "/lease/00000000000000ab", status: 404},
-	"GET /lock/:name":     {path: "/lock/free", status: 200},
-	"GET /election/:name": {path: "/election/free", status: 200},
-	"GET /watch":          {path: "/watch?prefix", status: 200},
-	"GET /get-values":     {path: "/get-values?limit=1", status: 200},
-	"GET /chosen":         {path: "/chosen?limit=1", status: 200},
-	"GET /snapshot":       {path: "/snapshot", status: 200},
+	"GET /lease/:id":  {path: "/lease/00000000000000ab", status: 404},
+	"GET /watch":      {path: "/watch?prefix", status: 200},
+	"GET /get-values": {path: "/get-values?limit=1", status: 200},
+	"GET /chosen":     {path: "/chosen?limit=1", status: 200},
 	// A learner that is already a member refuses to install a snapshot.
 	"PUT /snapshot":                  {path: "/snapshot", body: "x", status: 409, ignoresBody: true},
-	"GET /outcome":                   {path: "/outcome?key=none", status: 200},
+	"GET /outcome":                   {path: "/outcome?session=0000000000000001&sequence=1", status: 200},
 	"POST /query":                    {path: "/query", body: queryForK, status: 200},
 	"GET /get-responses":             {path: "/get-responses?limit=1", status: 200},
-	"GET /outcome/:key":              {path: "/outcome/none", status: 200},
-	"GET /outcome/:key/:sequence":    {path: "/outcome/00000000000000ab/1", status: 200},
 	"DELETE /outcome/:key":           {path: "/outcome/burnt#", status: 200, ignoresBody: true},
 	"DELETE /outcome/:key/:sequence": {path: "/outcome/00000000000000ab/1", status: 200, ignoresBody: true},
 	"POST /send":                     {path: "/send", body: `{"value":"x"}`, status: 200},
@@ -90,13 +72,11 @@ var routeExamples = map[string]routeExample{
 	"POST /lower-tls":                {path: "/lower-tls", status: 200, ignoresBody: true},
 	"PUT /archive":                   {path: "/archive", body: `{"place":"p","next":"1"}`, status: 200},
 	"POST /version":                  {path: "/version", status: 409, ignoresBody: true},
-	"GET /members":                   {path: "/members", status: 200},
 	"POST /members":                  {path: "/members", body: `{"acceptors":["a"],"learners":["l"]}`, status: 409},
 	"POST /retire":                   {path: "/retire", status: 409, ignoresBody: true}, // it is the only proposer
 	"POST /witness":                  {path: "/witness", body: `{}`, status: 409},       // it names no cluster
 	"GET /recover":                   {path: "/recover", status: 409},
 	"PUT /recover":                   {path: "/recover", body: "x", status: 409, ignoresBody: true},
-	"GET /repair":                    {path: "/repair", status: 200},
 	"PUT /repair":                    {path: "/repair", body: "x", status: 404},
 	"POST /repair":                   {path: "/repair", body: "x", status: 400},
 	"POST /recover":                  {path: "/recover", body: `{"step":"none"}`, status: 400},
@@ -105,18 +85,11 @@ var routeExamples = map[string]routeExample{
 	"PUT /quotas/*key":          {path: "/quotas/none/", body: `{"bytes":"0"}`, status: 400},
 	"DELETE /quotas/*key":       {path: "/quotas/", status: 400, ignoresBody: true},
 	"GET /revision":             {path: "/revision?back=1", status: 200},
-	"GET /quotas":               {path: "/quotas", status: 200},
-	"GET /usage/*key":           {path: "/usage/k", status: 200},
-	"GET /slow":                 {path: "/slow", status: 200},
-	"GET /changes/*key":         {path: "/changes/k", status: 200},
 	"POST /compact":             {path: "/compact", body: `{"revision":"9000000"}`, status: 400},
 	"POST /lease":               {path: "/lease", body: `{"ttl":"60s"}`, status: 200},
 	"POST /lease/:id/keepalive": {path: "/lease/00000000000000ab/keepalive", status: 404, ignoresBody: true},
 	"DELETE /lease/:id":         {path: "/lease/00000000000000ab", status: 404, ignoresBody: true},
-	"GET /auth":                 {path: "/auth", status: 200},
-	"GET /auth/users":           {path: "/auth/users", status: 200},
 	"GET /auth/users/:name":     {path: "/auth/users/none", status: 404},
-	"GET /auth/roles":           {path: "/auth/roles", status: 200},
 	"GET /auth/roles/:name":     {path: "/auth/roles/none", status: 404},
 	// These need a newer version than that of the cluster.
 	"POST /auth/login":                     {path: "/auth/login", status: 200, ignoresBody: true},
@@ -164,6 +137,9 @@ func exampleOf(n *testNode, method, path string) (routeExample, bool) {
 		method = http.MethodGet
 	}
 	e, ok := routeExamples[method+" "+path]
+	if !ok && method == http.MethodGet {
+		return routeExample{path: samplePath(path), status: http.StatusOK}, true
+	}
 	return e, ok
 }
 

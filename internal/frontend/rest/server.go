@@ -41,14 +41,19 @@ type Parts struct {
 // Server implements routes.Frontend.
 type Server struct {
 	*storeio.Endpoint
-	role    routes.Role
-	links   routes.Links
-	parts   Parts
+	role       routes.Role
+	links      routes.Links
+	parts      Parts
+	keyParsers map[routes.Key]keyParser // of the routes that this node has
+
+	// Of a learner and of a client service:
 	streams *streams.Server
-	reads   *stateReader // of a learner
+	keys    *keyReader
+
+	state *stateReader // of a learner
 
 	// Of a client service:
-	writes   *storeWriter
+	writer   *storeWriter
 	relay    *relay
 	page     *page.Server
 	services *serviceHandlers
@@ -56,19 +61,19 @@ type Server struct {
 
 // New returns the store's front end for one node.
 func New(e *httpio.Endpoint, role routes.Role, links routes.Links, p Parts) *Server {
-	s := &Server{role: role, links: links, parts: p,
+	s := &Server{role: role, links: links, parts: p, keyParsers: map[routes.Key]keyParser{},
 		Endpoint: &storeio.Endpoint{Endpoint: e, Node: p.Shared, Logins: p.Logins}}
 	switch s.Settings.Role {
 	case paxos.LearnerRole:
-		s.reads = newStateReader(s.Endpoint, p.Reader)
-		s.streams = s.reads.Streams()
+		s.state = newStateReader(s.Endpoint, p.Reader)
+		s.keys, s.streams = s.state.keyReader, s.state.streams
 	case paxos.ClientRole:
-		keys := &keyReader{Endpoint: s.Endpoint, store: p.Store, Watches: p.Learners.Watches}
-		s.relay = &relay{keyReader: keys, Learners: p.Learners}
-		s.writes = newStoreWriter(s.Endpoint, p.Store)
-		s.streams = s.writes.Streams()
-		s.streams.HandleReads = keys.StreamedGets(p.Learners)
-		s.services = &serviceHandlers{Endpoint: s.Endpoint, Catalog: p.Catalog}
+		s.keys = &keyReader{Endpoint: s.Endpoint, store: p.Store, Watches: p.Learners.Watches}
+		s.relay = &relay{Endpoint: s.Endpoint, learners: p.Learners}
+		s.writer = newStoreWriter(s.Endpoint, p.Store)
+		s.streams = s.writer.streams
+		s.streams.HandleReads = s.keys.StreamedGets(p.Learners)
+		s.services = &serviceHandlers{Endpoint: s.Endpoint, catalog: p.Catalog}
 		s.page = page.New(s.Endpoint, page.Cluster{Gossip: links.Gossip, Hub: links.Hub, Faults: p.LocalFaults})
 	}
 	return s
@@ -87,7 +92,7 @@ func (s *Server) Prepare(c *gin.Context) {
 // Guards implements routes.Frontend. It returns the middleware that runs before and after the node's own access check,
 // for the routes of one class of callers.
 func (s *Server) Guards(class routes.Class) (before, after []gin.HandlerFunc) {
-	rootOnly := s.reads.Root
+	rootOnly := s.state.Root
 	if s.page != nil { // a client service has no state in which to look up users
 		rootOnly = s.page.Root
 	}
@@ -105,7 +110,7 @@ func (s *Server) Guards(class routes.Class) (before, after []gin.HandlerFunc) {
 // identifyUser is middleware that identifies the caller. A stream of reads at a learner has no single caller, because
 // each read carries its own token. Such a stream is for client services, which record the reads in their audit logs.
 func (s *Server) identifyUser(c *gin.Context) {
-	if s.reads != nil && RequestsStream(c) {
+	if s.state != nil && RequestsStream(c) {
 		routes.PeersOnly(s.Endpoint.Endpoint)(c)
 		return
 	}
@@ -136,7 +141,7 @@ func (s *Server) ValueOf(command []byte) (text string, ok bool) {
 // ExportCheck implements routes.Frontend. It returns a check that the caller is root among the current users.
 func (s *Server) ExportCheck() func(*gin.Context) error {
 	users := s.parts.Reader.Machine.Users()
-	return func(c *gin.Context) error { return s.reads.CheckRoot(c, users) }
+	return func(c *gin.Context) error { return s.state.CheckRoot(c, users) }
 }
 
 // AddHealth implements routes.Frontend.

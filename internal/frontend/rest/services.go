@@ -20,16 +20,17 @@ import (
 	"paxos/paxos"
 )
 
-// serviceHandlers has the handlers of a client service.
+// serviceHandlers has the routes of service discovery, which paxosctl and the web page use. It registers only instances
+// that live as long as a lease. Probes and TTLs are registered through Consul's API.
 type serviceHandlers struct {
 	*storeio.Endpoint
-	Catalog *catalog.Registry
+	catalog *catalog.Registry
 }
 
 const registerHint = `for example {"name":"web","port":8080,"lease":"0000000000000001"}; POST /lease grants a lease`
 
-// Post answers POST /services: it registers an instance on the caller's node until a lease ends.
-func (s *serviceHandlers) Post(c *gin.Context) error {
+// postService answers POST /services: it registers an instance on the caller's node until a lease ends.
+func (s *serviceHandlers) postService(c *gin.Context) error {
 	var request api.Registration
 	if err := httpio.ReadJSON(c, catalog.MaxDefinitionBytes, &request, registerHint); err != nil {
 		return err
@@ -46,7 +47,7 @@ func (s *serviceHandlers) Post(c *gin.Context) error {
 	}
 	ctx, cancel := context.WithTimeout(c.Request.Context(), s.Timeout(timeout))
 	defer cancel()
-	caller := catalog.Caller{Caller: storeio.CallerOf(c), Node: s.Catalog.NodeOf(c.Request.RemoteAddr)}
+	caller := catalog.Caller{Caller: storeio.CallerOf(c), Node: s.catalog.NodeOf(c.Request.RemoteAddr)}
 	d := catalog.Definition{Name: request.Name, ID: request.ID, Address: request.Address, Port: request.Port,
 		Tags: request.Tags,
 		Meta: request.Meta}
@@ -54,16 +55,16 @@ func (s *serviceHandlers) Post(c *gin.Context) error {
 	if h := request.Health; h != nil {
 		registration.Health = &catalog.Result{Reported: catalog.Status(h.Status), Output: h.Output}
 	}
-	i, err := s.Catalog.Register(ctx, caller, registration)
+	i, err := s.catalog.Register(ctx, caller, registration)
 	if err != nil {
 		return err
 	}
 	return storeio.Reply(c, http.StatusOK, instanceJSON(i))
 }
 
-// Get answers GET /services: it lists the instances of one service or of all. With the parameter after, it first waits
-// for a change after that revision, for at most half of the timeout.
-func (s *serviceHandlers) Get(c *gin.Context) error {
+// getServices answers GET /services: it lists the instances of one service or of all. With the parameter after, it
+// first waits for a change after that revision, for at most half of the timeout.
+func (s *serviceHandlers) getServices(c *gin.Context) error {
 	read, err := s.ParseRead(c)
 	if err != nil {
 		return err
@@ -79,7 +80,7 @@ func (s *serviceHandlers) Get(c *gin.Context) error {
 			return err // the read that follows finds any other error
 		}
 	}
-	found, err := s.Catalog.Store.Query(ctx, read, store.RangeQuery(&kv.Range{Span: span}))
+	found, err := s.catalog.Store.Query(ctx, read, store.RangeQuery(&kv.Range{Span: span}))
 	if err != nil {
 		return err
 	}
@@ -88,7 +89,7 @@ func (s *serviceHandlers) Get(c *gin.Context) error {
 		list.Instances = append(list.Instances, instanceJSON(i))
 	}
 	slices.SortStableFunc(list.Instances, func(a, b api.Instance) int { return strings.Compare(a.Name, b.Name) })
-	if err := s.Catalog.Problem(); err != nil {
+	if err := s.catalog.Problem(); err != nil {
 		list.Warning = err.Error()
 	}
 	storeio.WriteSource(c.Writer.Header(), found.Source)
@@ -102,7 +103,7 @@ func (s *serviceHandlers) awaitChange(ctx context.Context, read store.Read, afte
 	defer cancel()
 	defer context.AfterFunc(s.Life, cancel)()
 	read.Caller.Unaudited = true // the middleware records the request
-	set := s.Catalog.Store.NewWatchSet()
+	set := s.catalog.Store.NewWatchSet()
 	defer set.Close()
 	_, err := set.AwaitMatch(ctx, read.Caller, store.Wait{Spans: []kv.Span{span}, From: after + 1,
 		Matches: catalog.Interest{Aspects: catalog.OfHealth}.Matches})

@@ -2,13 +2,11 @@ package rest
 
 import (
 	"net/http"
-	"strings"
 
 	"github.com/gin-gonic/gin"
 
 	"paxos/client/api"
 	"paxos/internal/node/httpio"
-	"paxos/internal/security/auditlog"
 	"paxos/internal/store/storeio"
 )
 
@@ -21,12 +19,7 @@ func (s *Server) reportIfSlow(c *gin.Context) {
 		c.FullPath() == "/watch" || c.FullPath() == "/query" {
 		return
 	}
-	var keys []auditlog.Key
-	route := strings.TrimSuffix(c.FullPath(), "/*key")
-	if span, named := s.spanOf(c, route); named {
-		keys = append(keys, auditlog.KeyOf(span))
-	}
-	s.Node.ReportSlow(storeio.CallerOf(c), summary, "rest", c.Request.Method+" "+route, keys...)
+	s.Node.ReportSlow(storeio.CallerOf(c), summary, "rest", verbOf(c), s.keysOf(c)...)
 }
 
 // getSlow answers GET /slow: the latest slow requests at this node.

@@ -20,15 +20,12 @@ type stateReader struct {
 	streams *streams.Server
 }
 
-// newStateReader returns a server.
+// newStateReader returns the handlers of a learner, with the server of its streams.
 func newStateReader(e *storeio.Endpoint, r *store.Reader) *stateReader {
 	s := &stateReader{keyReader: &keyReader{Endpoint: e, store: store.NewAtLearner(r), Watches: r.Watches}, reader: r}
 	s.streams = s.newStreams()
 	return s
 }
-
-// Streams returns the server of the client services' streams of reads.
-func (s *stateReader) Streams() *streams.Server { return s.streams }
 
 // RequestsStream reports whether a request asks for a stream of reads.
 func RequestsStream(c *gin.Context) bool {

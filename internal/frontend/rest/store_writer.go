@@ -21,18 +21,12 @@ type storeWriter struct {
 	streams *streams.Server
 }
 
-// newStoreWriter makes a server.
+// newStoreWriter returns the handlers of writes, with the server of their streams.
 func newStoreWriter(e *storeio.Endpoint, s *store.Store) *storeWriter {
 	w := &storeWriter{Endpoint: e, store: s}
 	w.streams = w.newStreams()
 	return w
 }
-
-// Store returns the store that the server writes to.
-func (s *storeWriter) Store() *store.Store { return s.store }
-
-// Streams returns the server of the Go clients' command streams.
-func (s *storeWriter) Streams() *streams.Server { return s.streams }
 
 func (s *storeWriter) commandInfo(c serve.Command) api.Command {
 	return storeio.CommandJSON(c, s.Settings.ID)

@@ -1,6 +1,7 @@
 package rest
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"net/http"
@@ -32,9 +33,8 @@ func isMessage(path string) bool {
 
 // samplePath returns a route's path with sample values for its parameters.
 func samplePath(path string) string {
-	return strings.NewReplacer(":key", "0000000000000001", ":sequence", "1", ":id", "0000000000000001", ":name", "x",
-		":role", "r",
-		"*key", "k").Replace(path)
+	samples := map[string]string{":key": "0000000000000001", ":id": "0000000000000001", ":sequence": "1", "*key": "k"}
+	return routeParameter.ReplaceAllStringFunc(path, func(name string) string { return cmp.Or(samples[name], "x") })
 }
 
 // A command that the loop has received may still take effect, so its outcome must be reported as unknown. See

@@ -20,7 +20,7 @@ import (
 func TestLeaseReadIsTheSameAtClientServiceAndLearner(t *testing.T) {
 	t.Parallel()
 	w := newTestCluster(t)
-	s := w.client.server.writes.Store()
+	s := w.client.server.parts.Store
 	ctx, cancel := context.WithTimeout(t.Context(), testTimeout)
 	defer cancel()
 	lease, err := s.Lease(ctx, store.Call{}, kv.Grant{TTL: 60000})

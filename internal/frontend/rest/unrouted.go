@@ -3,8 +3,8 @@ package rest
 import (
 	"fmt"
 	"net/http"
+	"slices"
 	"strings"
-	"sync"
 
 	"github.com/gin-gonic/gin"
 
@@ -26,20 +26,14 @@ func (s *Server) AnswerUnrouted(c *gin.Context) (hint string, answered bool) {
 // addressesInHint bounds how many client services a hint names.
 const addressesInHint = 3
 
-// storeRouter returns the routes that client services have for users. It is only for look-ups, and must not serve.
-var storeRouter = sync.OnceValue(func() (r *routes.Router) {
-	httpio.WithReleaseMode(func() {
-		r = routes.NewRouter(nil)
-		g := routes.Groups{Login: r.Group(routes.Login), User: r.Group(routes.User)}
-		storeRoutes(g, &storeWriter{}, &relay{}, nil)
-	})
-	return r
-})
-
 // clientServiceHint returns the beginning of a hint if this node has no route for a request, but client services have
 // one. Otherwise it returns "".
 func (s *Server) clientServiceHint(r *http.Request) string {
-	if s.Settings.Role == paxos.ClientRole || !storeRouter().Has(r.Method, r.URL.EscapedPath()) {
+	isServed := func(declared route) bool {
+		return declared.atClient != nil && declared.class != routes.Admin &&
+			declared.key().Matches(r.Method, r.URL.EscapedPath())
+	}
+	if s.Settings.Role == paxos.ClientRole || !slices.ContainsFunc(s.storeRoutes(), isServed) {
 		return ""
 	}
 	hint := fmt.Sprintf("this node has the role %s; only client services serve %s %s", s.Settings.Role, r.Method,

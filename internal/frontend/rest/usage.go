@@ -35,7 +35,12 @@ func (s *stateReader) GetQuotas(c *gin.Context) error {
 
 // GetUsage answers GET /usage/PREFIX: what the prefix holds, and the largest names below it.
 func (s *stateReader) GetUsage(c *gin.Context) error {
-	prefix, limit, err := s.ParseUsage(c)
+	const defaultLimit, maxLimit = 100, 1000
+	prefix, err := s.PathKey(c)
+	if err != nil {
+		return httpio.BadRequest(err, "for example /usage/team-b/")
+	}
+	limit, err := httpio.Limit(c, defaultLimit, maxLimit)
 	if err != nil {
 		return err
 	}

@@ -2,7 +2,6 @@ package routes
 
 import (
 	"net/http"
-	"slices"
 	"strings"
 
 	"github.com/gin-gonic/gin"
@@ -50,16 +49,14 @@ func (r *Router) metricOf(c *gin.Context) *metrics.Route {
 	return r.unrouted
 }
 
-// Has reports whether a route matches a method and an escaped path.
-func (r *Router) Has(method, path string) bool {
-	return slices.ContainsFunc(r.Routes, func(route Route) bool {
-		return route.Method == method && Matches(route.Path, path)
-	})
+// Matches reports whether the route serves a method and an escaped path. A route for GET also serves HEAD.
+func (k Key) Matches(method, path string) bool {
+	return (method == k.Method || method == http.MethodHead && k.Method == http.MethodGet) && matchesPath(k.Path, path)
 }
 
-// Matches reports whether a path matches a pattern, in which :name stands for one segment that is not empty, and *name
-// for the rest.
-func Matches(pattern, path string) bool {
+// matchesPath reports whether a path matches a pattern, in which :name stands for one segment that is not empty, and
+// *name for the rest.
+func matchesPath(pattern, path string) bool {
 	segments := strings.Split(path, "/")
 	for i, want := range strings.Split(pattern, "/") {
 		switch {
@@ -85,39 +82,42 @@ func (r *Router) Group(class Class, middleware ...gin.HandlerFunc) Group {
 	return Group{router: r, class: class, routes: r.Engine.Group("/", middleware...)}
 }
 
-// GET adds a route for GET, and one for HEAD (RFC 9110, section 9.1), whose body net/http discards.
+// GET adds a route for GET.
 func (g Group) GET(path string, h httpio.Handler, parameters ...string) {
-	g.handle(http.MethodGet, path, h, parameters)
-	g.handle(http.MethodHead, path, h, parameters)
+	g.Handle(Key{http.MethodGet, path}, h, parameters...)
 }
 
 // POST adds a route for POST.
 func (g Group) POST(path string, h httpio.Handler, parameters ...string) {
-	g.handle(http.MethodPost, path, h, parameters)
+	g.Handle(Key{http.MethodPost, path}, h, parameters...)
 }
 
 // PUT adds a route for PUT.
 func (g Group) PUT(path string, h httpio.Handler, parameters ...string) {
-	g.handle(http.MethodPut, path, h, parameters)
+	g.Handle(Key{http.MethodPut, path}, h, parameters...)
 }
 
 // DELETE adds a route for DELETE.
 func (g Group) DELETE(path string, h httpio.Handler, parameters ...string) {
-	g.handle(http.MethodDelete, path, h, parameters)
+	g.Handle(Key{http.MethodDelete, path}, h, parameters...)
 }
 
-// Mount adds routes for GET and HEAD whose handlers come from another package. It does not check their parameters.
+// Mount adds a route for GET whose handlers come from another package. It does not check their parameters.
 func (g Group) Mount(path string, handlers ...gin.HandlerFunc) {
 	g.add(Key{http.MethodGet, path}, nil, handlers...)
-	g.add(Key{http.MethodHead, path}, nil, handlers...)
 }
 
-func (g Group) handle(method, path string, h httpio.Handler, parameters []string) {
-	g.add(Key{method, path}, parameters, httpio.AllowParameters(parameters...), httpio.Handle(h))
+// Handle adds a route.
+func (g Group) Handle(key Key, h httpio.Handler, parameters ...string) {
+	g.add(key, parameters, httpio.AllowParameters(parameters...), httpio.Handle(h))
 }
 
+// add adds a route. With GET it also adds HEAD (RFC 9110, section 9.1), whose body net/http discards.
 func (g Group) add(key Key, parameters []string, handlers ...gin.HandlerFunc) {
 	g.routes.Handle(key.Method, key.Path, handlers...)
 	g.router.Routes = append(g.router.Routes, Route{Key: key, Class: g.class, Parameters: parameters})
 	g.router.metrics[key] = g.router.requests.Route(key.Method, key.Path)
+	if key.Method == http.MethodGet {
+		g.add(Key{http.MethodHead, key.Path}, parameters, handlers...)
+	}
 }

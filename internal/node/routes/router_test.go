@@ -38,7 +38,7 @@ func (r *Router) record(request string) *httptest.ResponseRecorder {
 func TestPathsAreMatchedAsTheyWereSent(t *testing.T) {
 	s := newBareServer(t)
 	s.Router.Engine.NoMethod(httpio.Handle(s.noMethod))
-	for _, route := range []string{"GET /kv", "GET /kv/*key", "HEAD /kv/*key", "PUT /kv/*key", "GET /outcome/:key",
+	for _, route := range []string{"GET /kv", "GET /kv/*key", "PUT /kv/*key", "GET /outcome/:key",
 		"DELETE /outcome/:key", "GET /outcome/:key/:sequence", "GET /outcome/all", "POST /send"} {
 		method, path, _ := strings.Cut(route, " ")
 		s.Router.Group(Open).add(Key{method, path}, nil, func(c *gin.Context) {
@@ -72,10 +72,10 @@ func TestPathsAreMatchedAsTheyWereSent(t *testing.T) {
 		"GET /":                  "Not Found:",
 		"GET /kvx":               "Not Found:",
 		"BREW /kvx":              "Not Found:",
-		"BREW /kv":               "Method Not Allowed: GET",
+		"BREW /kv":               "Method Not Allowed: GET, HEAD",
 		"POST /kv/a":             "Method Not Allowed: GET, HEAD, PUT",
 		"HEAD /send":             "Method Not Allowed: POST",
-		"POST /outcome/a/3":      "Method Not Allowed: GET",
+		"POST /outcome/a/3":      "Method Not Allowed: GET, HEAD",
 	} {
 		w := s.Router.record(request)
 		detail := w.Header().Get("Allow")

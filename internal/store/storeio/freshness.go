@@ -15,9 +15,6 @@ import (
 	"paxos/paxos"
 )
 
-// ReadParameters are the query parameters of all reads of the store.
-var ReadParameters = []string{"consistency", "max_age", "session_token", "timeout"}
-
 // ParseRead reads how fresh a read must be, and how long it may take.
 func (e *Endpoint) ParseRead(c *gin.Context) (r store.Read, err error) {
 	r.Caller = CallerOf(c)

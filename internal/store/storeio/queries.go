@@ -5,7 +5,6 @@ import (
 	"encoding/binary"
 	"errors"
 	"fmt"
-	"slices"
 
 	"github.com/gin-gonic/gin"
 
@@ -20,10 +19,6 @@ const (
 	defaultPageKeys = 1000
 	maxPageKeys     = 10000
 )
-
-// RangeParameters are the query parameters of GET /kv.
-var RangeParameters = slices.Concat([]string{"prefix", "end", "limit", "page", "keys_only", "count_only", "revision"},
-	ReadParameters)
 
 // Page is the position at which a range continues: after the key Last, at the revision of the first page. Count is the
 // number of keys in the whole range.
@@ -84,10 +79,10 @@ func ParseRange(c *gin.Context, span kv.Span) (r RangeQuery, err error) {
 	}
 	r.Revision = kv.Revision(revision)
 	if r.KeysOnly, err = httpio.Flag(c, "keys_only"); err != nil {
-		return r, httpio.BadRequest(err, "")
+		return r, err
 	}
 	if r.CountOnly, err = httpio.Flag(c, "count_only"); err != nil {
-		return r, httpio.BadRequest(err, "")
+		return r, err
 	}
 	text, paged := c.GetQuery("page")
 	if !paged {
@@ -111,37 +106,10 @@ func ParseRange(c *gin.Context, span kv.Span) (r RangeQuery, err error) {
 	return r, nil
 }
 
-// ParseChanges reads the keys and the limit of GET /changes.
-func (e *Endpoint) ParseChanges(c *gin.Context) (span kv.Span, limit int, err error) {
-	const defaultLimit, maxLimit = 100, 1000
-	if span, err = e.PathSpan(c); err != nil {
-		return span, 0, httpio.BadRequest(err, "for example /changes/config/port, or /changes/config/?prefix")
-	}
-	limit, err = httpio.Limit(c, defaultLimit, maxLimit)
-	return span, limit, err
-}
-
-// ParseUsage returns the prefix of GET /usage, and how many names its answer may have.
-func (e *Endpoint) ParseUsage(c *gin.Context) (prefix string, limit int, err error) {
-	const defaultLimit, maxLimit = 100, 1000
-	if prefix, err = e.PathKey(c); err != nil {
-		return "", 0, httpio.BadRequest(err, "for example /usage/team-b/")
-	}
-	limit, err = httpio.Limit(c, defaultLimit, maxLimit)
-	return prefix, limit, err
-}
-
-// GET /read reads either one key, or the log of values (see ValueParameters). KeyParameters apply only to a key, and
-// FreshnessParameters to both.
-var (
-	KeyParameters       = []string{"key", "revision"}
-	FreshnessParameters = []string{"consistency", "max_age", "session_token"}
-)
-
 // CheckReadKey validates a read of a key by ?key=.
 func (e *Endpoint) CheckReadKey(c *gin.Context, key string) error {
-	for _, name := range ValueParameters {
-		if _, given := c.GetQuery(name); given && name != "timeout" {
+	for _, name := range []string{"from", "position", "limit", "slot"} {
+		if _, given := c.GetQuery(name); given {
 			return httpio.BadRequest(
 				fmt.Errorf("parameter %s reads values in log order, and cannot be combined with key",
 					name), "")
@@ -181,9 +149,6 @@ func ParseKeyQuery(c *gin.Context) (q KeyQuery, err error) {
 	}
 	return q, nil
 }
-
-// ValueParameters are the parameters of a read of the log of values, the append-only list that POST /send writes.
-var ValueParameters = []string{"from", "position", "limit", "slot", "timeout"}
 
 // Limits of a page of values, log entries or responses.
 const (

@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"math"
 	"net/http"
-	"slices"
 	"strings"
 	"time"
 
@@ -20,10 +19,6 @@ import (
 	"paxos/internal/store"
 	"paxos/paxos"
 )
-
-// WatchParameters are the query parameters of GET /watch.
-var WatchParameters = slices.Concat([]string{"prefix", "key", "end", "from", "initial", "prev", "filter"},
-	ReadParameters)
 
 // A reader that sends the header "Prefer: heartbeat" gets a progress event every heartbeatEvery. That is more often
 // than usual, so that the reader soon notices a dead connection.

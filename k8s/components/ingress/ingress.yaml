@@ -1,7 +1,7 @@
 # What users ask for, and nothing else of what a client service answers: it also
 # takes what nodes tell it (/notify, /proposed, /refused, /surveyed, /gossip), and
 # who can send that can tell users that something was written which was not.
-# A new endpoint for users gets its line here; test/manifests says so.
+# The paths are written from the routes: go test ./internal/frontend/rest -run Ingress -rewrite
 #
 # It has no class and no annotations, so that any controller takes it: a watch says
 # something every 5 s, and asks proxies not to hold it back. What a controller
@@ -19,23 +19,23 @@ spec:
     - host: paxos.local
       http:
         paths:
-          - {path: /send, pathType: Exact, backend: {service: {name: client, port: {name: http}}}}
-          - {path: /get-responses, pathType: Exact, backend: {service: {name: client, port: {name: http}}}}
-          - {path: /read, pathType: Exact, backend: {service: {name: client, port: {name: http}}}}
-          - {path: /watch, pathType: Exact, backend: {service: {name: client, port: {name: http}}}}
-          - {path: /kv, pathType: Prefix, backend: {service: {name: client, port: {name: http}}}}
-          - {path: /txn, pathType: Exact, backend: {service: {name: client, port: {name: http}}}}
-          - {path: /compact, pathType: Exact, backend: {service: {name: client, port: {name: http}}}}
+          - {path: /auth, pathType: Prefix, backend: {service: {name: client, port: {name: http}}}}
           - {path: /changes, pathType: Prefix, backend: {service: {name: client, port: {name: http}}}}
-          - {path: /quotas, pathType: Prefix, backend: {service: {name: client, port: {name: http}}}}
-          - {path: /usage, pathType: Prefix, backend: {service: {name: client, port: {name: http}}}}
-          - {path: /slow, pathType: Prefix, backend: {service: {name: client, port: {name: http}}}}
-          - {path: /revision, pathType: Exact, backend: {service: {name: client, port: {name: http}}}}
+          - {path: /compact, pathType: Exact, backend: {service: {name: client, port: {name: http}}}}
+          - {path: /election, pathType: Prefix, backend: {service: {name: client, port: {name: http}}}}
+          - {path: /get-responses, pathType: Exact, backend: {service: {name: client, port: {name: http}}}}
+          - {path: /health, pathType: Exact, backend: {service: {name: client, port: {name: http}}}}
+          - {path: /kv, pathType: Prefix, backend: {service: {name: client, port: {name: http}}}}
           - {path: /lease, pathType: Prefix, backend: {service: {name: client, port: {name: http}}}}
           - {path: /lock, pathType: Prefix, backend: {service: {name: client, port: {name: http}}}}
-          - {path: /election, pathType: Prefix, backend: {service: {name: client, port: {name: http}}}}
-          - {path: /services, pathType: Prefix, backend: {service: {name: client, port: {name: http}}}}
-          - {path: /outcome, pathType: Prefix, backend: {service: {name: client, port: {name: http}}}}
-          - {path: /auth, pathType: Prefix, backend: {service: {name: client, port: {name: http}}}}
-          - {path: /health, pathType: Exact, backend: {service: {name: client, port: {name: http}}}}
           - {path: /openapi.yaml, pathType: Exact, backend: {service: {name: client, port: {name: http}}}}
+          - {path: /outcome, pathType: Prefix, backend: {service: {name: client, port: {name: http}}}}
+          - {path: /quotas, pathType: Prefix, backend: {service: {name: client, port: {name: http}}}}
+          - {path: /read, pathType: Exact, backend: {service: {name: client, port: {name: http}}}}
+          - {path: /revision, pathType: Exact, backend: {service: {name: client, port: {name: http}}}}
+          - {path: /send, pathType: Exact, backend: {service: {name: client, port: {name: http}}}}
+          - {path: /services, pathType: Exact, backend: {service: {name: client, port: {name: http}}}}
+          - {path: /slow, pathType: Exact, backend: {service: {name: client, port: {name: http}}}}
+          - {path: /txn, pathType: Exact, backend: {service: {name: client, port: {name: http}}}}
+          - {path: /usage, pathType: Prefix, backend: {service: {name: client, port: {name: http}}}}
+          - {path: /watch, pathType: Exact, backend: {service: {name: client, port: {name: http}}}}
