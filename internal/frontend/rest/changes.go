@@ -14,8 +14,8 @@ import (
 	"paxos/paxos"
 )
 
-// GetChanges answers GET /changes/KEY: the newest changes of a key or a range, and who made them.
-func (s *stateReader) GetChanges(c *gin.Context) error {
+// getChanges answers GET /changes/KEY: the newest changes of a key or a range, and who made them.
+func (s *stateReader) getChanges(c *gin.Context) error {
 	const defaultLimit, maxLimit = 100, 1000
 	span, err := s.PathSpan(c)
 	if err != nil {
@@ -48,8 +48,8 @@ func (s *stateReader) GetChanges(c *gin.Context) error {
 	return storeio.Reply(c, http.StatusOK, out)
 }
 
-// GetRevision answers GET /revision: the revision that lies a number of revisions before the current one.
-func (s *stateReader) GetRevision(c *gin.Context) error {
+// getRevision answers GET /revision: the revision that lies a number of revisions before the current one.
+func (s *stateReader) getRevision(c *gin.Context) error {
 	back, err := httpio.Number(c, "back", 0)
 	if err != nil {
 		return err

@@ -58,8 +58,8 @@ func (s *storeWriter) refuseChange(c *gin.Context, command any) *serve.Error {
 	return denied
 }
 
-// PutUser answers PUT /auth/users/NAME.
-func (s *storeWriter) PutUser(c *gin.Context) (err error) {
+// putUser answers PUT /auth/users/NAME.
+func (s *storeWriter) putUser(c *gin.Context) (err error) {
 	var user kv.AddUser
 	if user.Name, err = storeio.UserName(c, "name"); err != nil {
 		return err
@@ -75,9 +75,9 @@ func (s *storeWriter) PutUser(c *gin.Context) (err error) {
 	return s.changeUsers(c, user)
 }
 
-// PutPassword answers PUT /auth/users/NAME/password. A user without the role root may set their own password, but only
+// putPassword answers PUT /auth/users/NAME/password. A user without the role root may set their own password, but only
 // by logging in with the current one: a stolen token or certificate must not take over the account.
-func (s *storeWriter) PutPassword(c *gin.Context) (err error) {
+func (s *storeWriter) putPassword(c *gin.Context) (err error) {
 	var change kv.ChangePassword
 	if change.Name, err = storeio.UserName(c, "name"); err != nil {
 		return err
@@ -120,9 +120,9 @@ func parseKeepOld(c *gin.Context) (paxos.LogTime, error) {
 	return paxos.LogTime(keep.Milliseconds()), nil
 }
 
-// PostLogout answers POST /auth/logout. It ends the caller's token, or all tokens of the user if that one has no id, or
+// postLogout answers POST /auth/logout. It ends the caller's token, or all tokens of the user if that one has no id, or
 // the state has no room for it.
-func (s *storeWriter) PostLogout(c *gin.Context) error {
+func (s *storeWriter) postLogout(c *gin.Context) error {
 	call, err := s.parseUnconditional(c, "")
 	switch {
 	case err != nil:
@@ -156,8 +156,8 @@ func (s *storeWriter) PostLogout(c *gin.Context) error {
 // maxCertificateBytes bounds the body of POST /auth/revoke.
 const maxCertificateBytes = 64 << 10
 
-// PostRevoke answers POST /auth/revoke.
-func (s *storeWriter) PostRevoke(c *gin.Context) error {
+// postRevoke answers POST /auth/revoke.
+func (s *storeWriter) postRevoke(c *gin.Context) error {
 	const hint = `for example {"certificate": "MIIB…"}, with the base64 between the lines BEGIN and END of its file`
 	var request struct {
 		Certificate []byte `json:"certificate"`

@@ -18,13 +18,13 @@ import (
 	"paxos/internal/wire"
 )
 
-// LocalFinder looks up keys at a learner in this process. See learners.Client.FindLocally.
-type LocalFinder interface {
+// localFinder looks up keys at a learner in this process. See learners.Client.FindLocally.
+type localFinder interface {
 	FindLocally(store.Read, []store.KeyRead) (store.Source, bool)
 }
 
-// StreamedGets returns the constructor of the handlers that answer reads on the streams of Go clients.
-func (k *keyReader) StreamedGets(local LocalFinder) func(*streams.Stream) streams.Handler {
+// streamedGets returns the constructor of the handlers that answer reads on the streams of Go clients.
+func (k *keyReader) streamedGets(local localFinder) func(*streams.Stream) streams.Handler {
 	route := k.Measures.Requests.Route("GET", "/kv (stream)")
 	return func(stream *streams.Stream) streams.Handler {
 		s := &getStream{keys: k, local: local, route: route, stream: stream, pending: map[getOptions]*getBatch{}}
@@ -40,7 +40,7 @@ func (k *keyReader) StreamedGets(local LocalFinder) func(*streams.Stream) stream
 // sends an HTTP request, which waits for room, or gets the exact refusal.
 type getStream struct {
 	keys    *keyReader
-	local   LocalFinder
+	local   localFinder
 	route   *metrics.Route
 	stream  *streams.Stream
 	pending map[getOptions]*getBatch // the batches that Flush will start
@@ -148,7 +148,7 @@ func (s *getStream) findAll(b *getBatch) {
 // findLocally looks up the batch's keys at the learner in this process, and reports whether it has answered or declined
 // every read. It declines a value that is too large for a stream, or cannot be read at once. Small values fit into the
 // room that start has reserved, and it reserves more for the others.
-func (b *getBatch) findLocally(local LocalFinder) (ok bool) {
+func (b *getBatch) findLocally(local localFinder) (ok bool) {
 	keys := make([]store.KeyRead, len(b.gets))
 	for i := range keys {
 		keys[i].Key = b.gets[i].key
@@ -159,7 +159,7 @@ func (b *getBatch) findLocally(local LocalFinder) (ok bool) {
 	var bytes int64
 	for i := range keys {
 		size := keys[i].Stored.Len()
-		if b.gets[i].isDeclined = size > StreamedValueBytes; !b.gets[i].isDeclined && size > budget.CallBytes/4 {
+		if b.gets[i].isDeclined = size > streamedValueBytes; !b.gets[i].isDeclined && size > budget.CallBytes/4 {
 			bytes += int64(size)
 		}
 	}

@@ -49,7 +49,7 @@ func TestGetOnAStreamEqualsGetByRequest(t *testing.T) {
 	keys := []string{"leased", "missing", fmt.Sprintf("values/%020d/%010d", sent.Slot, sent.Position),
 		strings.Repeat("k", 5000)}
 	for key, value := range map[string]string{"text": "olá", "empty": "", "\xff//..": "\x00\xff",
-		"large": strings.Repeat("x", StreamedValueBytes+1)} {
+		"large": strings.Repeat("x", streamedValueBytes+1)} {
 		_, err := requests.Put(t.Context(), key, value)
 		testutil.Must(t, err)
 		keys = append(keys, key)

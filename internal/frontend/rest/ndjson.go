@@ -33,9 +33,9 @@ func isNDJSON(c *gin.Context) bool {
 	return err == nil && (kind == ndjsonType || kind == "application/ndjson")
 }
 
-// PostMany answers POST /kv, which takes many commands as a list or line by line. With ?import it takes exported keys,
+// postMany answers POST /kv, which takes many commands as a list or line by line. With ?import it takes exported keys,
 // always line by line.
-func (s *storeWriter) PostMany(c *gin.Context) error {
+func (s *storeWriter) postMany(c *gin.Context) error {
 	timeout, err := s.ParseTimeout(c)
 	if err != nil {
 		return err

@@ -58,8 +58,8 @@ func (r flushRecorder) Flush() { r.flushed(r.Body.String()) }
 
 func (l *diskLearner) get(ctx context.Context, path string, flushed func(body string)) string {
 	engine := httpio.NewEngine()
-	for route, handler := range map[string]httpio.Handler{"/kv/*key": l.GetKV, "/watch": l.GetWatch,
-		"/lock/:name": l.GetQueue(kv.Locks)} {
+	for route, handler := range map[string]httpio.Handler{"/kv/*key": l.getKV, "/watch": l.getWatch,
+		"/lock/:name": l.getQueue(kv.Locks)} {
 		engine.Handle(http.MethodGet, route, httpio.Handle(handler))
 	}
 	ticket := l.store.Budget.Ticket(ctx, "test", nil, budget.Forever)

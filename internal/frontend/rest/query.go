@@ -19,8 +19,8 @@ import (
 // minKeepAlivePeriod is the shortest interval at which a learner signals that it is still working on a query.
 const minKeepAlivePeriod = 10 * time.Millisecond
 
-// PostQuery answers POST /query, by which client services read keys for all APIs.
-func (s *stateReader) PostQuery(c *gin.Context) error {
+// postQuery answers POST /query, by which client services read keys for all APIs.
+func (s *stateReader) postQuery(c *gin.Context) error {
 	read, err := s.ParseRead(c)
 	if err != nil {
 		return err

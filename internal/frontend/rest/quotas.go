@@ -16,8 +16,8 @@ import (
 
 const quotaHint = `for example PUT /quotas/team-b/ with {"bytes":"2147483648","keys":"100000","label":"b"}`
 
-// PutQuota answers PUT /quotas/PREFIX.
-func (s *storeWriter) PutQuota(c *gin.Context) error {
+// putQuota answers PUT /quotas/PREFIX.
+func (s *storeWriter) putQuota(c *gin.Context) error {
 	var q api.Quota
 	if err := httpio.ReadJSON(c, httpio.SmallRequestBytes, &q, quotaHint); err != nil {
 		return err
@@ -30,8 +30,8 @@ func (s *storeWriter) PutQuota(c *gin.Context) error {
 	})
 }
 
-// DeleteQuota answers DELETE /quotas/PREFIX.
-func (s *storeWriter) DeleteQuota(c *gin.Context) error {
+// deleteQuota answers DELETE /quotas/PREFIX.
+func (s *storeWriter) deleteQuota(c *gin.Context) error {
 	return s.changeQuota(c, func(prefix string) any { return kv.RemoveQuota{Prefix: prefix} })
 }
 

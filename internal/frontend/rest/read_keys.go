@@ -21,11 +21,11 @@ import (
 type keyReader struct {
 	*storeio.Endpoint
 	store   *store.Store
-	Watches *store.WatchLimit
+	watches *store.WatchLimit
 }
 
-// GetKV answers GET /kv: one key raw, or a range as JSON.
-func (k *keyReader) GetKV(c *gin.Context) error {
+// getKV answers GET /kv: one key raw, or a range as JSON.
+func (k *keyReader) getKV(c *gin.Context) error {
 	span, err := k.PathSpan(c)
 	if err != nil {
 		return httpio.BadRequest(err, storeio.SpanHint)
@@ -36,8 +36,8 @@ func (k *keyReader) GetKV(c *gin.Context) error {
 	return k.replyKey(c, span.Key, httpio.WantsJSON(c))
 }
 
-// GetRead answers GET /read: a key, or a page of the log of values.
-func (k *keyReader) GetRead(c *gin.Context) error {
+// getRead answers GET /read: a key, or a page of the log of values.
+func (k *keyReader) getRead(c *gin.Context) error {
 	key, given := c.GetQuery("key")
 	if !given {
 		if err := httpio.RefuseOrphanParameters(c, []string{"revision"}, "key"); err != nil {
@@ -51,8 +51,8 @@ func (k *keyReader) GetRead(c *gin.Context) error {
 	return k.replyKey(c, key, true)
 }
 
-// GetWatch answers GET /watch.
-func (k *keyReader) GetWatch(c *gin.Context) error { return k.ServeWatch(c, k.store, k.Watches) }
+// getWatch answers GET /watch.
+func (k *keyReader) getWatch(c *gin.Context) error { return k.ServeWatch(c, k.store, k.watches) }
 
 // replyKey answers with one key, as of ?revision= if that is given.
 func (k *keyReader) replyKey(c *gin.Context, key string, asJSON bool) error {

@@ -13,8 +13,8 @@ import (
 	"paxos/paxos"
 )
 
-// GetLeases answers GET /lease.
-func (s *stateReader) GetLeases(c *gin.Context) error {
+// getLeases answers GET /lease.
+func (s *stateReader) getLeases(c *gin.Context) error {
 	view, fresh, err := s.state(c)
 	if err != nil {
 		return err
@@ -23,8 +23,8 @@ func (s *stateReader) GetLeases(c *gin.Context) error {
 		api.Leases{Leases: view.Leases(), LogTime: paxos.Number(view.Time()), Freshness: fresh})
 }
 
-// GetLease answers GET /lease/ID.
-func (s *stateReader) GetLease(c *gin.Context) error {
+// getLease answers GET /lease/ID.
+func (s *stateReader) getLease(c *gin.Context) error {
 	id, err := storeio.LeaseID(c)
 	if err != nil {
 		return err
@@ -38,21 +38,21 @@ func (s *stateReader) GetLease(c *gin.Context) error {
 	if err != nil {
 		return err
 	}
-	return ReplyLease(c, lease, fresh)
+	return replyLease(c, lease, fresh)
 }
 
-// ReplyLease writes the answer to GET /lease/ID.
-func ReplyLease(c *gin.Context, lease store.Lease, fresh api.Freshness) error {
+// replyLease writes the answer to GET /lease/ID.
+func replyLease(c *gin.Context, lease store.Lease, fresh api.Freshness) error {
 	return storeio.Reply(c, http.StatusOK, struct {
 		api.Lease
 		api.Freshness
 	}{storeio.LeaseJSON(lease), fresh})
 }
 
-// GetQueue answers GET /lock/NAME and /election/NAME with the holder and the waiters. Each has a place in a queue,
-// which a token identifies. With ?token=, GetQueue first waits until that place is at the head of the queue, or has
+// getQueue answers GET /lock/NAME and /election/NAME with the holder and the waiters. Each has a place in a queue,
+// which a token identifies. With ?token=, getQueue first waits until that place is at the head of the queue, or has
 // been removed.
-func (s *stateReader) GetQueue(q kv.Queue) httpio.Handler {
+func (s *stateReader) getQueue(q kv.Queue) httpio.Handler {
 	return func(c *gin.Context) error {
 		name, err := storeio.QueueName(c)
 		if err != nil {
@@ -77,12 +77,12 @@ func (s *stateReader) GetQueue(q kv.Queue) httpio.Handler {
 		if err != nil {
 			return err
 		}
-		return ReplyQueue(c, name, places, fresh)
+		return replyQueue(c, name, places, fresh)
 	}
 }
 
-// ReplyQueue writes the answer to GET /lock/NAME or /election/NAME. The first of places is the holder.
-func ReplyQueue(c *gin.Context, name string, places []kv.Place, fresh api.Freshness) error {
+// replyQueue writes the answer to GET /lock/NAME or /election/NAME. The first of places is the holder.
+func replyQueue(c *gin.Context, name string, places []kv.Place, fresh api.Freshness) error {
 	out := api.Queue{Name: name, Queue: []api.Place{}, Freshness: fresh}
 	for i, p := range places {
 		place := storeio.PlaceJSON(store.Place{Place: p, Held: p.Ahead == 0})
@@ -95,9 +95,9 @@ func ReplyQueue(c *gin.Context, name string, places []kv.Place, fresh api.Freshn
 	return storeio.Reply(c, http.StatusOK, out)
 }
 
-// GetOutcome answers GET /outcome with the outcome of a command. The caller identifies the command by its idempotency
+// getOutcome answers GET /outcome with the outcome of a command. The caller identifies the command by its idempotency
 // key, or by its session and sequence.
-func (s *stateReader) GetOutcome(c *gin.Context) error {
+func (s *stateReader) getOutcome(c *gin.Context) error {
 	key, byKey := c.GetQuery("key")
 	name, err := storeio.CommandName(c.DefaultQuery("session", ""), c.DefaultQuery("sequence", ""))
 	if !byKey && err != nil {

@@ -23,8 +23,8 @@ const (
 	maxGroupReads = 512
 )
 
-// StreamedValueBytes is the largest value that a stream carries. A larger one would hold up the other reads.
-const StreamedValueBytes = 128 << 10
+// streamedValueBytes is the largest value that a stream carries. A larger one would hold up the other reads.
+const streamedValueBytes = 128 << 10
 
 // newStreams returns the server of the streams on which client services read keys, without an HTTP request for each.
 func (s *stateReader) newStreams() *streams.Server {
@@ -191,7 +191,7 @@ func (s *readStream) answer(out *streams.Output, g *readGroup) {
 	for i, id := range g.ids {
 		k := g.Keys[i] // a copy, so the stream holds one value at a time
 		var loadErr error
-		if k.Skipped = k.Skipped || k.Stored.Len() > StreamedValueBytes; !k.Skipped {
+		if k.Skipped = k.Skipped || k.Stored.Len() > streamedValueBytes; !k.Skipped {
 			k.KV, loadErr = k.Stored.Peek() // a repair would hold up the other reads
 		}
 		var a wire.Answer // status 0 tells the client service to repeat the read over HTTP

@@ -110,7 +110,7 @@ func staleRead(id uint64, key string) []byte {
 // An answer with status 0 tells the client service to repeat the read over HTTP.
 func TestStreamRefersUnsupportedReadsToHTTP(t *testing.T) {
 	l := newLearner(t)
-	_, err := l.store.Put(t.Context(), store.Call{}, "large", make([]byte, StreamedValueBytes+1))
+	_, err := l.store.Put(t.Context(), store.Call{}, "large", make([]byte, streamedValueBytes+1))
 	testutil.Must(t, err)
 	c := l.openStream(t)
 	for name, frame := range map[string][]byte{
@@ -165,7 +165,7 @@ func TestInvalidFrameEndsOnlyItsOwnStream(t *testing.T) {
 
 func TestStalledClientDoesNotDelayOtherStreams(t *testing.T) {
 	l := newLearner(t)
-	_, err := l.store.Put(t.Context(), store.Call{}, "a", make([]byte, StreamedValueBytes))
+	_, err := l.store.Put(t.Context(), store.Call{}, "a", make([]byte, streamedValueBytes))
 	testutil.Must(t, err)
 	stalled, wrote := l.openStream(t), make(chan struct{})
 	go func() {
@@ -179,7 +179,7 @@ func TestStalledClientDoesNotDelayOtherStreams(t *testing.T) {
 	other := l.openStream(t)
 	for id := range uint64(50) {
 		other.send(t, staleRead(id, "a"))
-		if a := other.readAnswer(t); a.ID != id || a.Status != http.StatusOK || len(a.Body) < StreamedValueBytes {
+		if a := other.readAnswer(t); a.ID != id || a.Status != http.StatusOK || len(a.Body) < streamedValueBytes {
 			t.Fatalf("read %d: status %d, %d bytes", a.ID, a.Status, len(a.Body))
 		}
 	}

@@ -26,8 +26,8 @@ func (s *stateReader) users(c *gin.Context) (*kv.Users, kv.UserView, error) {
 	return users, view, nil
 }
 
-// GetAuth answers GET /auth.
-func (s *stateReader) GetAuth(c *gin.Context) error {
+// getAuth answers GET /auth.
+func (s *stateReader) getAuth(c *gin.Context) error {
 	view, _, err := s.state(c)
 	if err != nil {
 		return err
@@ -37,8 +37,8 @@ func (s *stateReader) GetAuth(c *gin.Context) error {
 		User: status.User, Roles: status.Roles})
 }
 
-// GetUsers answers GET /auth/users.
-func (s *stateReader) GetUsers(c *gin.Context) error {
+// getUsers answers GET /auth/users.
+func (s *stateReader) getUsers(c *gin.Context) error {
 	users, _, err := s.users(c)
 	if err != nil {
 		return err
@@ -46,8 +46,8 @@ func (s *stateReader) GetUsers(c *gin.Context) error {
 	return storeio.Reply(c, http.StatusOK, api.Users{Users: users.Names()})
 }
 
-// GetUser answers GET /auth/users/NAME. Every user may ask about themselves.
-func (s *stateReader) GetUser(c *gin.Context) error {
+// getUser answers GET /auth/users/NAME. Every user may ask about themselves.
+func (s *stateReader) getUser(c *gin.Context) error {
 	name, err := storeio.UserName(c, "name")
 	if err != nil {
 		return err
@@ -66,8 +66,8 @@ func (s *stateReader) GetUser(c *gin.Context) error {
 	return storeio.Reply(c, http.StatusOK, api.User{Name: name, Roles: append([]string{}, roles...)})
 }
 
-// GetRoles answers GET /auth/roles.
-func (s *stateReader) GetRoles(c *gin.Context) error {
+// getRoles answers GET /auth/roles.
+func (s *stateReader) getRoles(c *gin.Context) error {
 	users, _, err := s.users(c)
 	if err != nil {
 		return err
@@ -75,8 +75,8 @@ func (s *stateReader) GetRoles(c *gin.Context) error {
 	return storeio.Reply(c, http.StatusOK, api.Roles{Roles: users.Roles()})
 }
 
-// GetRole answers GET /auth/roles/NAME. Every user may ask about their own roles.
-func (s *stateReader) GetRole(c *gin.Context) error {
+// getRole answers GET /auth/roles/NAME. Every user may ask about their own roles.
+func (s *stateReader) getRole(c *gin.Context) error {
 	name, err := storeio.UserName(c, "name")
 	if err != nil {
 		return err
@@ -99,19 +99,19 @@ func (s *stateReader) GetRole(c *gin.Context) error {
 	return storeio.Reply(c, http.StatusOK, role)
 }
 
-// Root is middleware that admits only root, if the store needs users. It must follow Identify.
-func (s *stateReader) Root(c *gin.Context) {
+// root is middleware that admits only root, if the store needs users. It must follow Identify.
+func (s *stateReader) root(c *gin.Context) {
 	users, err := s.reader.Users(c.Request.Context())
 	if err == nil {
-		err = s.CheckRoot(c, users)
+		err = s.checkRoot(c, users)
 	}
 	if err != nil {
 		httpio.Fail(c, err)
 	}
 }
 
-// CheckRoot returns an error unless the caller is root among these users. A handler that exports a state must check
+// checkRoot returns an error unless the caller is root among these users. A handler that exports a state must check
 // again with that state's users: a learner that was blank a moment ago may have all keys now.
-func (s *stateReader) CheckRoot(c *gin.Context, users *kv.Users) error {
+func (s *stateReader) checkRoot(c *gin.Context, users *kv.Users) error {
 	return s.reader.CheckRoot(users, storeio.CallerOf(c).Identity)
 }

@@ -25,8 +25,8 @@ type relay struct {
 	learners *learners.Client
 }
 
-// GetOutcomeOfKey answers GET /outcome/KEY.
-func (r *relay) GetOutcomeOfKey(c *gin.Context) error {
+// getOutcomeOfKey answers GET /outcome/KEY.
+func (r *relay) getOutcomeOfKey(c *gin.Context) error {
 	key, err := storeio.CommandKey(c)
 	if err != nil {
 		return err
@@ -34,8 +34,8 @@ func (r *relay) GetOutcomeOfKey(c *gin.Context) error {
 	return r.forwardOutcome(c, url.Values{"key": {key}})
 }
 
-// GetOutcomeOfName answers GET /outcome/SESSION/SEQUENCE.
-func (r *relay) GetOutcomeOfName(c *gin.Context) error {
+// getOutcomeOfName answers GET /outcome/SESSION/SEQUENCE.
+func (r *relay) getOutcomeOfName(c *gin.Context) error {
 	name, err := storeio.CommandName(c.Param("key"), c.Param("sequence"))
 	if err != nil {
 		return err

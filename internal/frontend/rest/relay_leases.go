@@ -13,8 +13,8 @@ import (
 	"paxos/internal/store/storeio"
 )
 
-// GetLease answers GET /lease/ID.
-func (r *relay) GetLease(c *gin.Context) error {
+// getLease answers GET /lease/ID.
+func (r *relay) getLease(c *gin.Context) error {
 	id, err := storeio.LeaseID(c)
 	if err != nil {
 		return err
@@ -28,16 +28,16 @@ func (r *relay) GetLease(c *gin.Context) error {
 		if len(a.Leases) == 0 {
 			return store.NoLeaseError(id)
 		}
-		return ReplyLease(c, a.Leases[0], fresh)
+		return replyLease(c, a.Leases[0], fresh)
 	})
 }
 
 // queueBytes is the approximate limit on the keys and values of a queue that is read by a query.
 const queueBytes = 64 << 10
 
-// GetQueue answers GET /lock/NAME and /election/NAME. With ?token=, the request waits at a learner until that contender
+// getQueue answers GET /lock/NAME and /election/NAME. With ?token=, the request waits at a learner until that contender
 // holds the lock or leads.
-func (r *relay) GetQueue(q kv.Queue) httpio.Handler {
+func (r *relay) getQueue(q kv.Queue) httpio.Handler {
 	return func(c *gin.Context) error {
 		name, err := storeio.QueueName(c)
 		if err != nil {
@@ -58,7 +58,7 @@ func (r *relay) GetQueue(q kv.Queue) httpio.Handler {
 			} else if page.More {
 				return errIncomplete
 			}
-			return ReplyQueue(c, name, store.PlacesOf(name, page.KVs),
+			return replyQueue(c, name, store.PlacesOf(name, page.KVs),
 				storeio.WriteSource(c.Writer.Header(), source))
 		})
 	}

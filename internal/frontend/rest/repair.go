@@ -18,9 +18,9 @@ func EncodeRepair(h kv.Head) []byte {
 	return codec.PutID(codec.PutUint(codec.PutBytes(nil, h.Key), h.Mod), h.Hash)
 }
 
-// PostRepair answers POST /repair with a value that is damaged at another learner. Any state will do, however old,
+// postRepair answers POST /repair with a value that is damaged at another learner. Any state will do, however old,
 // because the caller checks the hash.
-func (s *stateReader) PostRepair(c *gin.Context) error {
+func (s *stateReader) postRepair(c *gin.Context) error {
 	body, err := httpio.ReadBody(c, httpio.MessageBytes)
 	if err != nil {
 		return err
@@ -43,8 +43,8 @@ func (s *stateReader) PostRepair(c *gin.Context) error {
 	return nil
 }
 
-// GetRepair answers GET /repair with the values that this learner has lost.
-func (s *stateReader) GetRepair(c *gin.Context) error {
+// getRepair answers GET /repair with the values that this learner has lost.
+func (s *stateReader) getRepair(c *gin.Context) error {
 	var losses api.Losses
 	if err := s.InspectLoop(c, func() { losses = s.reader.Losses() }); err != nil {
 		return err
@@ -55,9 +55,9 @@ func (s *stateReader) GetRepair(c *gin.Context) error {
 	return storeio.Reply(c, http.StatusOK, losses)
 }
 
-// PutRepair answers PUT /repair, whose body is a lost value. It bypasses the log, because applying the log may be
+// putRepair answers PUT /repair, whose body is a lost value. It bypasses the log, because applying the log may be
 // blocked until this value arrives.
-func (s *stateReader) PutRepair(c *gin.Context) error {
+func (s *stateReader) putRepair(c *gin.Context) error {
 	value, err := httpio.ReadBody(c, kv.MaxValue)
 	if err != nil {
 		return err

@@ -15,10 +15,10 @@ import (
 	"paxos/paxos"
 )
 
-// PostSend answers POST /send: it appends a value to the store's append-only log of values, and answers when the
+// postSend answers POST /send: it appends a value to the store's append-only log of values, and answers when the
 // command is chosen and applied. With ?wait=none it answers at once, with the path of the outcome. The route also
 // accepts many commands, and opens command streams.
-func (s *storeWriter) PostSend(c *gin.Context) error {
+func (s *storeWriter) postSend(c *gin.Context) error {
 	if httpio.RequestsStream(c) {
 		return s.streams.Open(c)
 	}
@@ -50,7 +50,7 @@ func (s *storeWriter) PostSend(c *gin.Context) error {
 		}
 		return s.postList(c, b, call)
 	}
-	request, err := ReadSend(s.Endpoint, storeio.KeyHeader(c), b)
+	request, err := readSend(s.Endpoint, storeio.KeyHeader(c), b)
 	if err != nil {
 		return httpio.BadRequest(err, `for example {"value": "teste123"}`)
 	}
@@ -76,14 +76,14 @@ func (s *storeWriter) sentJSON(sent store.SendResult) api.Sent {
 	return out
 }
 
-// SendJSON is the body of POST /send and POST /propose.
-type SendJSON struct {
+// sendJSON is the body of POST /send and POST /propose.
+type sendJSON struct {
 	Value *string `json:"value"`
 	Key   string  `json:"key"`
 }
 
-// ReadSend parses and checks a SendJSON. The idempotency key may also come from the header Idempotency-Key.
-func ReadSend(e *storeio.Endpoint, header []string, b []byte) (request SendJSON, err error) {
+// readSend parses and checks a SendJSON. The idempotency key may also come from the header Idempotency-Key.
+func readSend(e *storeio.Endpoint, header []string, b []byte) (request sendJSON, err error) {
 	if err := paxos.StrictJSON(b, &request); err != nil {
 		return request, err
 	}
@@ -102,9 +102,9 @@ func ReadSend(e *storeio.Endpoint, header []string, b []byte) (request SendJSON,
 	return request, err
 }
 
-// DeleteOutcomeOfKey answers DELETE /outcome/KEY. Unless a command was already applied under the key, it ensures that
+// deleteOutcomeOfKey answers DELETE /outcome/KEY. Unless a command was already applied under the key, it ensures that
 // none ever will be.
-func (s *storeWriter) DeleteOutcomeOfKey(c *gin.Context) error {
+func (s *storeWriter) deleteOutcomeOfKey(c *gin.Context) error {
 	key, err := storeio.CommandKey(c)
 	if err != nil {
 		return err
@@ -112,8 +112,8 @@ func (s *storeWriter) DeleteOutcomeOfKey(c *gin.Context) error {
 	return s.burn(c, kv.BurnKey(key))
 }
 
-// DeleteOutcomeOfName is like DeleteOutcomeOfKey, for a command that is named by its session and sequence.
-func (s *storeWriter) DeleteOutcomeOfName(c *gin.Context) error {
+// deleteOutcomeOfName is like deleteOutcomeOfKey, for a command that is named by its session and sequence.
+func (s *storeWriter) deleteOutcomeOfName(c *gin.Context) error {
 	name, err := storeio.CommandName(c.Param("key"), c.Param("sequence"))
 	if err != nil {
 		return err

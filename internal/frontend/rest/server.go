@@ -68,11 +68,11 @@ func New(e *httpio.Endpoint, role routes.Role, links routes.Links, p Parts) *Ser
 		s.state = newStateReader(s.Endpoint, p.Reader)
 		s.keys, s.streams = s.state.keyReader, s.state.streams
 	case paxos.ClientRole:
-		s.keys = &keyReader{Endpoint: s.Endpoint, store: p.Store, Watches: p.Learners.Watches}
+		s.keys = &keyReader{Endpoint: s.Endpoint, store: p.Store, watches: p.Learners.Watches}
 		s.relay = &relay{Endpoint: s.Endpoint, learners: p.Learners}
 		s.writer = newStoreWriter(s.Endpoint, p.Store)
 		s.streams = s.writer.streams
-		s.streams.HandleReads = s.keys.StreamedGets(p.Learners)
+		s.streams.HandleReads = s.keys.streamedGets(p.Learners)
 		s.services = &serviceHandlers{Endpoint: s.Endpoint, catalog: p.Catalog}
 		s.page = page.New(s.Endpoint, page.Cluster{Gossip: links.Gossip, Hub: links.Hub, Faults: p.LocalFaults})
 	}
@@ -92,7 +92,7 @@ func (s *Server) Prepare(c *gin.Context) {
 // Guards implements routes.Frontend. It returns the middleware that runs before and after the node's own access check,
 // for the routes of one class of callers.
 func (s *Server) Guards(class routes.Class) (before, after []gin.HandlerFunc) {
-	rootOnly := s.state.Root
+	rootOnly := s.state.root
 	if s.page != nil { // a client service has no state in which to look up users
 		rootOnly = s.page.Root
 	}
@@ -110,7 +110,7 @@ func (s *Server) Guards(class routes.Class) (before, after []gin.HandlerFunc) {
 // identifyUser is middleware that identifies the caller. A stream of reads at a learner has no single caller, because
 // each read carries its own token. Such a stream is for client services, which record the reads in their audit logs.
 func (s *Server) identifyUser(c *gin.Context) {
-	if s.state != nil && RequestsStream(c) {
+	if s.state != nil && requestsReadStream(c) {
 		routes.PeersOnly(s.Endpoint.Endpoint)(c)
 		return
 	}
@@ -126,7 +126,7 @@ func (s *Server) identifyUser(c *gin.Context) {
 // ReadValue implements routes.Frontend. It parses a request to append a value to the store's append-only log of values,
 // and returns the idempotency key and the command.
 func (s *Server) ReadValue(c *gin.Context, body []byte) (key string, command []byte, err error) {
-	request, err := ReadSend(s.Endpoint, storeio.KeyHeader(c), body)
+	request, err := readSend(s.Endpoint, storeio.KeyHeader(c), body)
 	if err != nil {
 		return "", nil, err
 	}
@@ -141,7 +141,7 @@ func (s *Server) ValueOf(command []byte) (text string, ok bool) {
 // ExportCheck implements routes.Frontend. It returns a check that the caller is root among the current users.
 func (s *Server) ExportCheck() func(*gin.Context) error {
 	users := s.parts.Reader.Machine.Users()
-	return func(c *gin.Context) error { return s.state.CheckRoot(c, users) }
+	return func(c *gin.Context) error { return s.state.checkRoot(c, users) }
 }
 
 // AddHealth implements routes.Frontend.

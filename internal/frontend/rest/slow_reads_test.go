@@ -65,7 +65,7 @@ func TestReadOverTheStreamMatchesReadOverHTTP(t *testing.T) {
 	w := newTestCluster(t, "--request-timeout", "2s")
 	escape := strings.NewReplacer(" ", "%20", "é", "%C3%A9", "ö", "%C3%B6")
 	for key, value := range map[string]string{"a": "plain", "b": "\xff\x00", "empty": "", "é / ö": "ü",
-		"large": strings.Repeat("x", StreamedValueBytes+1)} {
+		"large": strings.Repeat("x", streamedValueBytes+1)} {
 		w.put(t, escape.Replace(key), value)
 	}
 	_, b := w.client.post(t, "/lease", `{"ttl":"100s"}`)

@@ -22,22 +22,23 @@ type stateReader struct {
 
 // newStateReader returns the handlers of a learner, with the server of its streams.
 func newStateReader(e *storeio.Endpoint, r *store.Reader) *stateReader {
-	s := &stateReader{keyReader: &keyReader{Endpoint: e, store: store.NewAtLearner(r), Watches: r.Watches}, reader: r}
+	s := &stateReader{keyReader: &keyReader{Endpoint: e, store: store.NewAtLearner(r), watches: r.Watches}, reader: r}
 	s.streams = s.newStreams()
 	return s
 }
 
-// RequestsStream reports whether a request asks for a stream of reads.
-func RequestsStream(c *gin.Context) bool {
+// requestsReadStream reports whether a request asks for a stream of reads.
+func requestsReadStream(c *gin.Context) bool {
 	return c.FullPath() == "/kv" && c.Request.Method == http.MethodGet && httpio.RequestsStream(c)
 }
 
-// GetKV answers GET /kv as Keys.GetKV does, unless the request asks for a stream of reads. Then it opens that stream.
-func (s *stateReader) GetKV(c *gin.Context) error {
-	if RequestsStream(c) {
+// getKV answers GET /kv as keyReader.getKV does, unless the request asks for a stream of reads. Then it opens that
+// stream.
+func (s *stateReader) getKV(c *gin.Context) error {
+	if requestsReadStream(c) {
 		return s.streams.Open(c)
 	}
-	return s.keyReader.GetKV(c)
+	return s.keyReader.getKV(c)
 }
 
 // withFreshness describes the source of a read in the response's headers, even if the read has failed. It returns the

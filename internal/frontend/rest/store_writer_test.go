@@ -42,8 +42,8 @@ type testResponse struct {
 func (s *storeWriter) doRequest(method, path, body string, headers ...string) testResponse {
 	engine := httpio.NewEngine()
 	for route, h := range map[string]httpio.Handler{
-		"POST /kv": s.PostMany, "POST /kv/*key": s.PostKV, "PUT /kv/*key": s.PutKV, "DELETE /kv/*key": s.DeleteKV,
-		"POST /send": s.PostSend, "POST /txn": s.PostTxn,
+		"POST /kv": s.postMany, "POST /kv/*key": s.postKV, "PUT /kv/*key": s.putKV, "DELETE /kv/*key": s.deleteKV,
+		"POST /send": s.postSend, "POST /txn": s.postTxn,
 	} {
 		method, path, _ := strings.Cut(route, " ")
 		engine.Handle(method, path, httpio.Handle(h))

@@ -17,8 +17,8 @@ import (
 
 const txnHint = `for example {"if":[{"key":"a","version":"0"}],"then":[{"put":{"key":"a","value":"1"}}]}`
 
-// PostTxn answers POST /txn: it executes a transaction. An error names the invalid part.
-func (s *storeWriter) PostTxn(c *gin.Context) error {
+// postTxn answers POST /txn: it executes a transaction. An error names the invalid part.
+func (s *storeWriter) postTxn(c *gin.Context) error {
 	b, err := httpio.ReadBody(c, s.JSONBytes())
 	if err != nil {
 		return err

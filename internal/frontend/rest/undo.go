@@ -46,8 +46,8 @@ func addRestored(t *kv.Txn, key string, r *api.RestoredValue) {
 	t.Then = append(t.Then, kv.Op{Put: &kv.Put{Key: key, Value: string(r.Value), Lease: r.Lease}})
 }
 
-// PostRevision answers POST /revision: it raises the revision before an import from another store.
-func (s *storeWriter) PostRevision(c *gin.Context) error {
+// postRevision answers POST /revision: it raises the revision before an import from another store.
+func (s *storeWriter) postRevision(c *gin.Context) error {
 	const hint = `for example {"above":"6312","prefixes_base64":["L3JlZ2lzdHJ5Lw=="]}`
 	var request api.RevisionRaise
 	if err := httpio.ReadJSON(c, httpio.MessageBytes, &request, hint); err != nil {

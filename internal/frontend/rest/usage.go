@@ -14,8 +14,8 @@ import (
 	"paxos/paxos"
 )
 
-// GetQuotas answers GET /quotas: the quotas that concern the caller, and the room that the store has left.
-func (s *stateReader) GetQuotas(c *gin.Context) error {
+// getQuotas answers GET /quotas: the quotas that concern the caller, and the room that the store has left.
+func (s *stateReader) getQuotas(c *gin.Context) error {
 	view, _, err := s.state(c)
 	if err != nil {
 		return err
@@ -33,8 +33,8 @@ func (s *stateReader) GetQuotas(c *gin.Context) error {
 	return storeio.Reply(c, http.StatusOK, out)
 }
 
-// GetUsage answers GET /usage/PREFIX: what the prefix holds, and the largest names below it.
-func (s *stateReader) GetUsage(c *gin.Context) error {
+// getUsage answers GET /usage/PREFIX: what the prefix holds, and the largest names below it.
+func (s *stateReader) getUsage(c *gin.Context) error {
 	const defaultLimit, maxLimit = 100, 1000
 	prefix, err := s.PathKey(c)
 	if err != nil {

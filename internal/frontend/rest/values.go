@@ -21,9 +21,9 @@ const (
 	caughtUpTimeout = 300 * time.Millisecond  // to find a learner that has caught up
 )
 
-// GetValues answers GET /get-values with a page of the log of values, an append-only list to which POST /send appends.
+// getValues answers GET /get-values with a page of the log of values, an append-only list to which POST /send appends.
 // The read is stale unless the request asks for another consistency.
-func (k *keyReader) GetValues(c *gin.Context) error { return k.replyValues(c, false) }
+func (k *keyReader) getValues(c *gin.Context) error { return k.replyValues(c, false) }
 
 // replyValues answers with a page of the log of values. With the parameter slot, it waits until that slot is applied,
 // and returns only that slot's values. Otherwise a request that names no consistency is stale, unless isFreshByDefault

@@ -29,8 +29,8 @@ func (s *storeWriter) parseKey(c *gin.Context) (string, error) {
 
 const putHint = "for example PUT /kv/config/color with the value as the body"
 
-// PutKV answers PUT /kv/KEY: it sets a key to the body, which may be any bytes.
-func (s *storeWriter) PutKV(c *gin.Context) error {
+// putKV answers PUT /kv/KEY: it sets a key to the body, which may be any bytes.
+func (s *storeWriter) putKV(c *gin.Context) error {
 	key, err := s.parseKey(c)
 	put := &kv.Put{Key: key}
 	if err == nil {
@@ -109,8 +109,8 @@ func readPutParameters(c *gin.Context, put *kv.Put) (err error) {
 	return nil
 }
 
-// DeleteKV answers DELETE /kv/KEY: it removes a key, or a range of keys.
-func (s *storeWriter) DeleteKV(c *gin.Context) error {
+// deleteKV answers DELETE /kv/KEY: it removes a key, or a range of keys.
+func (s *storeWriter) deleteKV(c *gin.Context) error {
 	del, err := s.parseDelete(c)
 	if err == nil && del.End != "" {
 		err = httpio.RefuseHeaders(c, "If-Match", "If-None-Match")
@@ -137,8 +137,8 @@ func (s *storeWriter) parseDelete(c *gin.Context) (kv.Delete, error) {
 const modifyHint = `to set the key to the body, use PUT (curl -X PUT); POST modifies the current value, ` +
 	`for example {"increment":"5"}, {"append":"item"}, or {"swap":{"old":"a","new":"b"}}`
 
-// PostKV answers POST /kv/KEY: it increments, appends to or swaps the current value.
-func (s *storeWriter) PostKV(c *gin.Context) error {
+// postKV answers POST /kv/KEY: it increments, appends to or swaps the current value.
+func (s *storeWriter) postKV(c *gin.Context) error {
 	key, err := s.parseKey(c)
 	if err != nil {
 		return httpio.BadRequest(err, modifyHint)
@@ -245,8 +245,8 @@ func (w *swapJSON) read(key string) (*kv.Put, kv.Compare, error) {
 	return put, old, nil
 }
 
-// Compact answers POST /compact: it discards the history below a revision.
-func (s *storeWriter) Compact(c *gin.Context) error {
+// compact answers POST /compact: it discards the history below a revision.
+func (s *storeWriter) compact(c *gin.Context) error {
 	const hint = `for example {"revision": "42"}`
 	var request struct {
 		Revision *paxos.Number `json:"revision"`

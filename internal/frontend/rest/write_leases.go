@@ -72,8 +72,8 @@ func checkTTL(ms paxos.LogTime) (paxos.LogTime, error) {
 	return ms, nil
 }
 
-// PostLease answers POST /lease: it grants a lease.
-func (s *storeWriter) PostLease(c *gin.Context) error {
+// postLease answers POST /lease: it grants a lease.
+func (s *storeWriter) postLease(c *gin.Context) error {
 	const hint = `for example {"ttl":"30s"}`
 	var request struct {
 		ttlJSON
@@ -92,8 +92,8 @@ func (s *storeWriter) PostLease(c *gin.Context) error {
 	return s.submitLease(c, kv.Grant{ID: request.Lease, TTL: ttl}, hint)
 }
 
-// PostKeepAlive answers POST /lease/ID/keepalive.
-func (s *storeWriter) PostKeepAlive(c *gin.Context) error {
+// postKeepAlive answers POST /lease/ID/keepalive.
+func (s *storeWriter) postKeepAlive(c *gin.Context) error {
 	id, err := storeio.LeaseID(c)
 	if err != nil {
 		return err
@@ -101,8 +101,8 @@ func (s *storeWriter) PostKeepAlive(c *gin.Context) error {
 	return s.submitLease(c, kv.KeepAlive{ID: id}, "")
 }
 
-// DeleteLease answers DELETE /lease/ID.
-func (s *storeWriter) DeleteLease(c *gin.Context) error {
+// deleteLease answers DELETE /lease/ID.
+func (s *storeWriter) deleteLease(c *gin.Context) error {
 	id, err := storeio.LeaseID(c)
 	if err != nil {
 		return err
@@ -124,10 +124,10 @@ func (s *storeWriter) submitLease(c *gin.Context, command any, hint string) erro
 		Command:  s.commandInfo(result.Command)})
 }
 
-// PostQueue answers POST /lock/NAME and /election/NAME. A lock or election is a queue, in which each contender has a
+// postQueue answers POST /lock/NAME and /election/NAME. A lock or election is a queue, in which each contender has a
 // place with a token. The request joins the queue and waits until its place is the first. At the timeout it leaves the
 // queue, unless the request has ?queue.
-func (s *storeWriter) PostQueue(q kv.Queue) httpio.Handler {
+func (s *storeWriter) postQueue(q kv.Queue) httpio.Handler {
 	return func(c *gin.Context) error {
 		name, err := storeio.QueueName(c)
 		if err != nil {
@@ -198,8 +198,8 @@ func (s *storeWriter) parsePlace(c *gin.Context) (name string, token kv.Revision
 	return name, token, call, err
 }
 
-// DeleteQueue answers DELETE /lock/NAME and /election/NAME: it takes a place out of the queue.
-func (s *storeWriter) DeleteQueue(q kv.Queue) httpio.Handler {
+// deleteQueue answers DELETE /lock/NAME and /election/NAME: it takes a place out of the queue.
+func (s *storeWriter) deleteQueue(q kv.Queue) httpio.Handler {
 	return func(c *gin.Context) error {
 		name, token, call, err := s.parsePlace(c)
 		if err != nil {
@@ -213,8 +213,8 @@ func (s *storeWriter) DeleteQueue(q kv.Queue) httpio.Handler {
 	}
 }
 
-// PutElection answers PUT /election/NAME: it changes the value of the leader.
-func (s *storeWriter) PutElection(c *gin.Context) error {
+// putElection answers PUT /election/NAME: it changes the value of the leader.
+func (s *storeWriter) putElection(c *gin.Context) error {
 	name, token, call, err := s.parsePlace(c)
 	if err != nil {
 		return err

@@ -37,11 +37,11 @@ func (s *storeWriter) submitChange(c *gin.Context, call store.Call, command any)
 	return result, err
 }
 
-// EnableUsers answers POST /auth/enable.
-func (s *storeWriter) EnableUsers(c *gin.Context) error { return s.changeUsers(c, store.EnableUsers()) }
+// enableUsers answers POST /auth/enable.
+func (s *storeWriter) enableUsers(c *gin.Context) error { return s.changeUsers(c, store.EnableUsers()) }
 
-// DisableUsers answers POST /auth/disable.
-func (s *storeWriter) DisableUsers(c *gin.Context) error { return s.changeUsers(c, kv.DisableUsers{}) }
+// disableUsers answers POST /auth/disable.
+func (s *storeWriter) disableUsers(c *gin.Context) error { return s.changeUsers(c, kv.DisableUsers{}) }
 
 // nameHandler returns the handler of a command whose only argument is the name in the path.
 func (s *storeWriter) nameHandler(command func(name string) any) httpio.Handler {
@@ -54,18 +54,18 @@ func (s *storeWriter) nameHandler(command func(name string) any) httpio.Handler 
 	}
 }
 
-// DeleteUser answers DELETE /auth/users/NAME.
-func (s *storeWriter) DeleteUser(c *gin.Context) error {
+// deleteUser answers DELETE /auth/users/NAME.
+func (s *storeWriter) deleteUser(c *gin.Context) error {
 	return s.nameHandler(func(name string) any { return kv.DeleteUser{Name: name} })(c)
 }
 
-// PutRole answers PUT /auth/roles/NAME.
-func (s *storeWriter) PutRole(c *gin.Context) error {
+// putRole answers PUT /auth/roles/NAME.
+func (s *storeWriter) putRole(c *gin.Context) error {
 	return s.nameHandler(func(name string) any { return kv.AddRole{Name: name} })(c)
 }
 
-// DeleteRole answers DELETE /auth/roles/NAME.
-func (s *storeWriter) DeleteRole(c *gin.Context) error {
+// deleteRole answers DELETE /auth/roles/NAME.
+func (s *storeWriter) deleteRole(c *gin.Context) error {
 	return s.nameHandler(func(name string) any { return kv.DeleteRole{Name: name} })(c)
 }
 
@@ -82,20 +82,20 @@ func (s *storeWriter) changeRoleOfUser(c *gin.Context, command func(user, role s
 	return s.changeUsers(c, command(user, role))
 }
 
-// GrantRole answers PUT /auth/users/NAME/roles/ROLE.
-func (s *storeWriter) GrantRole(c *gin.Context) error {
+// grantRole answers PUT /auth/users/NAME/roles/ROLE.
+func (s *storeWriter) grantRole(c *gin.Context) error {
 	return s.changeRoleOfUser(c, func(user, role string) any { return kv.GrantRole{User: user, Role: role} })
 }
 
-// RevokeRole answers DELETE /auth/users/NAME/roles/ROLE.
-func (s *storeWriter) RevokeRole(c *gin.Context) error {
+// revokeRole answers DELETE /auth/users/NAME/roles/ROLE.
+func (s *storeWriter) revokeRole(c *gin.Context) error {
 	return s.changeRoleOfUser(c, func(user, role string) any { return kv.RevokeRole{User: user, Role: role} })
 }
 
 const permissionHint = `for example {"key": "config/", "prefix": true, "access": "read"}`
 
-// GrantPermission answers PUT /auth/roles/NAME/permissions.
-func (s *storeWriter) GrantPermission(c *gin.Context) error {
+// grantPermission answers PUT /auth/roles/NAME/permissions.
+func (s *storeWriter) grantPermission(c *gin.Context) error {
 	name, err := storeio.UserName(c, "name")
 	if err != nil {
 		return err
@@ -113,8 +113,8 @@ func (s *storeWriter) GrantPermission(c *gin.Context) error {
 	return s.changeUsers(c, kv.GrantPermission{Role: name, Permission: permission})
 }
 
-// RevokePermission answers DELETE /auth/roles/NAME/permissions.
-func (s *storeWriter) RevokePermission(c *gin.Context) error {
+// revokePermission answers DELETE /auth/roles/NAME/permissions.
+func (s *storeWriter) revokePermission(c *gin.Context) error {
 	name, err := storeio.UserName(c, "name")
 	if err != nil {
 		return err
