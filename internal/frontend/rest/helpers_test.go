@@ -223,8 +223,7 @@ func startNode(t testing.TB, book *addressBook, id paxos.NodeID, flags ...string
 	case paxos.ClientRole:
 		p.Learners = learners.New(p.Shared, n.hub, n.hub.Dialer, nil)
 		p.Store = store.New(p.Shared, p.Learners, p.Learners)
-		p.Logins = p.Store.Logins
-		p.Store.Applied = role.Session.Applied
+		p.Logins, p.Store.Applied = p.Store.Logins, role.Session.Applied
 		p.Catalog = catalog.New(catalog.Options{Settings: s, Address: func() string { return address },
 			Store: p.Store})
 	}
