@@ -1,4 +1,4 @@
-// Package sleep waits for a time, but no longer than a context lasts.
+// Package sleep waits for a time or for a condition, but no longer than a context lasts.
 package sleep
 
 import (
@@ -16,15 +16,18 @@ func For(ctx context.Context, d time.Duration) bool {
 	return ctx.Err() == nil
 }
 
-// Tries yields the numbers of the tries of a wait for a condition, from 0. The first try comes at once, even if ctx has
-// ended. The pause before each further one begins at first, and doubles up to longest. The tries end when ctx does.
-func Tries(ctx context.Context, first, longest time.Duration) iter.Seq[int] {
-	return func(yield func(int) bool) {
-		for try, pause := 0, first; yield(try) && For(ctx, pause); try++ {
+// Tries yields the tries of a wait for a condition: the number of each, from 0, and the pause that will follow it. The
+// first try comes at once, even if ctx has ended. The pause begins at first, and doubles up to longest. The tries end
+// when ctx does.
+func Tries(ctx context.Context, first, longest time.Duration) iter.Seq2[int, time.Duration] {
+	return func(yield func(int, time.Duration) bool) {
+		for try, pause := 0, first; yield(try, pause) && For(ctx, pause); try++ {
 			pause = min(2*pause, longest)
 		}
 	}
 }
 
 // Every is Tries with a pause that does not grow.
-func Every(ctx context.Context, pause time.Duration) iter.Seq[int] { return Tries(ctx, pause, pause) }
+func Every(ctx context.Context, pause time.Duration) iter.Seq2[int, time.Duration] {
+	return Tries(ctx, pause, pause)
+}

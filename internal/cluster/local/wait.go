@@ -46,10 +46,8 @@ func (e *WaitError) Unwrap() error { return e.Cause }
 // ends first, poll returns a *WaitError with the last string from before ctx ended. A later string is useless, because
 // a call that ctx cut short reports every node as pending.
 func poll(ctx context.Context, interval time.Duration, done func() (bool, string, error)) error {
-	ticker := time.NewTicker(interval)
-	defer ticker.Stop()
 	last := ""
-	for {
+	for range sleep.Every(ctx, interval) {
 		ok, pending, err := done()
 		if ok || err != nil {
 			return err
@@ -57,12 +55,8 @@ func poll(ctx context.Context, interval time.Duration, done func() (bool, string
 		if last == "" || ctx.Err() == nil {
 			last = pending
 		}
-		select {
-		case <-ctx.Done():
-			return &WaitError{context.Cause(ctx), last}
-		case <-ticker.C:
-		}
 	}
+	return &WaitError{context.Cause(ctx), last}
 }
 
 // probeNodes calls check for all running nodes concurrently, each with a timeout of nodeTimeout, and returns the

@@ -162,14 +162,12 @@ func (r *recoverCmd) sendStep(ctx context.Context, node diagnose.NodeStatus, ste
 func (r *recoverCmd) awaitCluster(ctx context.Context, id paxos.NodeID, cluster paxos.ClusterID) error {
 	ctx, cancel := context.WithTimeout(ctx, restartLimit)
 	defer cancel()
-	for {
+	for range sleep.Every(ctx, pollInterval) {
 		n := cli.Examine(ctx, r.cluster, []diagnose.Target{r.plan.Nodes[id].Target}).Nodes[0]
 		if n.Health != nil && n.ClusterID() == cluster {
 			r.onProgress()
 			return nil
 		}
-		if !sleep.For(ctx, pollInterval) {
-			return fmt.Errorf("%s has not restarted in the recovered cluster; its log says why", id)
-		}
 	}
+	return fmt.Errorf("%s has not restarted in the recovered cluster; its log says why", id)
 }

@@ -18,7 +18,7 @@ func (env *Env) AwaitNodes(ctx context.Context, try func() error) error {
 	waiting, cancel := context.WithTimeout(ctx, cmp.Or(env.Timeout, FormTimeout))
 	defer cancel()
 	var last error
-	for {
+	for range sleep.Every(waiting, startPause) {
 		err := try()
 		if err != nil && ctx.Err() != nil {
 			return cmp.Or(last, err)
@@ -28,10 +28,9 @@ func (env *Env) AwaitNodes(ctx context.Context, try func() error) error {
 		if last == nil {
 			env.Note("waiting for the nodes to start (%s)", Sentence(err))
 		}
-		if last = err; !sleep.For(waiting, startPause) {
-			return last
-		}
+		last = err
 	}
+	return last
 }
 
 // AwaitCluster is FindCluster for nodes that may be starting.

@@ -9,6 +9,7 @@ import (
 	"paxos/client"
 	"paxos/internal/base/exit"
 	"paxos/internal/base/human"
+	"paxos/internal/base/sleep"
 	"paxos/internal/cluster/diagnose"
 	"paxos/internal/wire/httpcall"
 	"paxos/internal/wire/nodeclient"
@@ -80,7 +81,7 @@ func withRecoverHint(err error) error {
 
 // AwaitReads waits until a new cluster answers a read. If the cluster runs a custom state machine, and so has no keys,
 // it waits until the cluster serves.
-func (p *Cluster) AwaitReads(ctx context.Context) (client.Keys, error) {
+func (p *Cluster) AwaitReads(ctx context.Context) (latest client.Keys, err error) {
 	ctx, cancel := context.WithTimeout(ctx, FormTimeout)
 	defer cancel()
 	if !p.id.IsZero() {
@@ -89,9 +90,9 @@ func (p *Cluster) AwaitReads(ctx context.Context) (client.Keys, error) {
 			return client.Keys{}, err
 		}
 	}
-	for {
+	for range sleep.Every(ctx, startPause) {
 		shortCtx, stop := context.WithTimeout(ctx, diagnose.AnswerTimeout)
-		latest, err := p.Count(shortCtx, client.Prefix(""))
+		latest, err = p.Count(shortCtx, client.Prefix(""))
 		if KindOf(err) == "not-found" {
 			if h, _ := p.Nodes.Health(shortCtx, p.Endpoints[0]); h.Custom && h.Serving != nil && *h.Serving {
 				err = nil
@@ -101,9 +102,7 @@ func (p *Cluster) AwaitReads(ctx context.Context) (client.Keys, error) {
 		if err == nil || errors.Is(err, client.ErrDenied) {
 			return latest, err
 		}
-		if ctx.Err() != nil {
-			return latest, exit.Errorf(exit.Unknown, "paxosctl explain says why",
-				"the cluster is made, and does not answer yet: %w", err)
-		}
 	}
+	return latest, exit.Errorf(exit.Unknown, "paxosctl explain says why",
+		"the cluster is made, and does not answer yet: %w", err)
 }

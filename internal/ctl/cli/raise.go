@@ -24,14 +24,16 @@ func (env *Env) RaiseNewClusterVersion(ctx context.Context, p *Cluster) {
 	learners, _ := env.AddressesOf(ctx, p, paxos.LearnerRole) // init may know only the acceptors
 	for _, address := range learners {
 		// Retry while the learner refuses: it may not know its cluster yet, or not have heard from all nodes.
-		for isRefused := true; isRefused; {
+		for range sleep.Every(ctx, raiseInterval) {
 			_, err := p.Nodes.RaiseVersion(ctx, address)
-			_, hasAnswered := errors.AsType[*client.Problem](err)
-			isRefused = hasAnswered && !errors.Is(err, client.ErrDenied) && sleep.For(ctx, raiseInterval)
+			if !errors.As(err, new(*client.Problem)) || errors.Is(err, client.ErrDenied) {
+				break
+			}
 		}
-		for isPending := true; isPending; {
-			h, _ := p.Nodes.Health(ctx, address)
-			isPending = h.Users == api.UsersPending && sleep.For(ctx, raiseInterval)
+		for range sleep.Every(ctx, raiseInterval) {
+			if h, _ := p.Nodes.Health(ctx, address); h.Users != api.UsersPending {
+				break
+			}
 		}
 	}
 }

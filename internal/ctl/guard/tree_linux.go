@@ -2,6 +2,7 @@ package guard
 
 import (
 	"bytes"
+	"context"
 	"os"
 	"slices"
 	"strconv"
@@ -9,6 +10,8 @@ import (
 	"time"
 
 	"golang.org/x/sys/unix"
+
+	"paxos/internal/base/sleep"
 )
 
 // Attributes returns the attributes of a child. The kernel kills the child when the thread that started it ends.
@@ -85,7 +88,7 @@ func adoptOrphans() (kill func()) {
 	becomeReaper()
 	earlier := descendants(nil) // children inherited across a shell's exec; they must be spared
 	return func() {
-		for pause := killPause; ; pause = min(2*pause, time.Second) {
+		for range sleep.Tries(context.Background(), killPause, time.Second) {
 			all := descendants(earlier)
 			for _, p := range all {
 				_ = syscall.Kill(p.id, syscall.SIGKILL) // the next round finds it again if this fails
@@ -93,7 +96,6 @@ func adoptOrphans() (kill func()) {
 			if !slices.ContainsFunc(all, func(p process) bool { return !p.isZombie }) {
 				return
 			}
-			<-time.After(pause)
 		}
 	}
 }

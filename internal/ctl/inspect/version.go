@@ -116,8 +116,8 @@ func clusterVersion(env *cli.Env, cmd *cobra.Command, clusterNamed, raise bool) 
 // raiseFully raises the cluster version to the highest that the learner supports, and waits until the learner reports
 // it. A request may raise the version only partly, if some node is not known to support the next version. The learner
 // then refuses the next request.
-func raiseFully(ctx context.Context, p *cli.Cluster, address string) (client.ClusterVersion, error) {
-	for {
+func raiseFully(ctx context.Context, p *cli.Cluster, address string) (v client.ClusterVersion, _ error) {
+	for range sleep.Every(ctx, raisePoll) {
 		raised, err := p.Nodes.RaiseVersion(ctx, address)
 		if errors.Is(err, client.ErrConflict) {
 			return raised, exit.Errorf(exit.Conflict, "start the nodes that are down, upgrade those of an older "+
@@ -125,14 +125,12 @@ func raiseFully(ctx context.Context, p *cli.Cluster, address string) (client.Clu
 		} else if err != nil {
 			return raised, err
 		}
-		v, err := p.Nodes.ClusterVersion(ctx, address)
+		v, err = p.Nodes.ClusterVersion(ctx, address)
 		if err != nil || v.Next == 0 && v.Version >= raised.Version {
 			return v, err
 		}
-		if !sleep.For(ctx, raisePoll) {
-			return v, context.Cause(ctx)
-		}
 	}
+	return v, context.Cause(ctx)
 }
 
 func describeVersion(v client.ClusterVersion) string {

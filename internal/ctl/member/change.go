@@ -91,21 +91,19 @@ func changeCommand(env *cli.Env, cmd *cobra.Command,
 
 // discoverWithRetry is like discover, but retries while learners with a custom state machine (package replica) are
 // alive, because they may be busy in a slow call of that state machine.
-func (c *memberChange) discoverWithRetry(ctx context.Context) error {
+func (c *memberChange) discoverWithRetry(ctx context.Context) (err error) {
 	isReplica := func(n diagnose.NodeStatus) bool {
 		return n.Health != nil && n.Health.Custom && !n.Health.Cluster.IsZero() && len(n.Health.Stopped) == 0
 	}
-	for tries := 0; ; tries++ {
-		err := c.discover(ctx)
+	for try := range sleep.Every(ctx, time.Second) {
+		err = c.discover(ctx)
 		if err == nil || !slices.ContainsFunc(cli.Examine(ctx, c.cluster, c.nodes).Nodes, isReplica) {
 			return err
-		} else if tries == 0 {
+		} else if try == 0 {
 			c.Note("waiting for a learner: the state machines may be busy")
 		}
-		if !sleep.For(ctx, time.Second) {
-			return err
-		}
 	}
+	return err
 }
 
 // discover lists the nodes, picks the learner with the newest configuration, and reads the membership from it.

@@ -106,11 +106,10 @@ func (s *followRun) writeBase(ctx context.Context) error {
 
 // retryJob repeats a job until it succeeds or ctx ends, and reports whether it succeeded.
 func (s *followRun) retryJob(ctx context.Context, j job, do func() error) bool {
-	for pause := time.Second; ctx.Err() == nil; pause = min(2*pause, j.longestPause()) {
-		if s.tryJob(ctx, j, do) {
+	for range sleep.Tries(ctx, time.Second, j.longestPause()) {
+		if ctx.Err() == nil && s.tryJob(ctx, j, do) {
 			return true
 		}
-		sleep.For(ctx, pause)
 	}
 	return false
 }

@@ -53,28 +53,28 @@ func (b *bucket) retry(ctx context.Context, limit time.Duration, request func(co
 	wait := b.beginWait()
 	defer wait.end()
 	var failingSince time.Time
-	for tries, pause := 1, firstPause; ; tries, pause = tries+1, min(2*pause, maxPause) {
+	var err error
+	for try, pause := range sleep.Tries(ctx, firstPause, maxPause) {
 		tryCtx, cancel := context.WithTimeout(ctx, wait.timeLeft())
-		err := b.try(tryCtx, limit, func(ctx context.Context) error {
+		err = b.try(tryCtx, limit, func(ctx context.Context) error {
 			wait.gotKeys()
 			return request(ctx)
 		})
 		cancel()
 		if err == nil {
 			return nil
-		} else if wait.failed(err); tries == 1 {
+		} else if wait.failed(err); try == 0 {
 			failingSince = time.Now()
 		}
-		isFirstContactOver := tries == firstContactTries || time.Since(wait.begun) >= retrievalTimeout
+		isFirstContactOver := try+1 == firstContactTries || time.Since(wait.begun) >= retrievalTimeout
 		switch {
-		case ctx.Err() != nil:
-			return fmt.Errorf("aborted: %w; %v", context.Cause(ctx), err)
+		case ctx.Err() != nil: // the tries end
 		case !b.isTransient(err), !b.hasAnswered.Load() && isFirstContactOver, wait.timeLeft() <= pause,
 			b.Timeout == 0 && time.Since(failingSince) >= max(RetryPeriod, limit):
 			return err
 		}
-		sleep.For(ctx, pause)
 	}
+	return fmt.Errorf("aborted: %w; %v", context.Cause(ctx), err)
 }
 
 // try gets credentials and sends a request. If the bucket refuses the keys, and their source has others by now, it
