@@ -87,7 +87,7 @@ func authEnable(env *cli.Env) *cobra.Command {
 		"unless users are enabled, first make root a user with the role root and no password; needs TLS")
 	return changeCommand(env, cmd, "users are enabled",
 		func(ctx context.Context, p *cli.Cluster, _ []string) (changed client.UsersChanged, err error) {
-			plain := !p.Secure && p.Kube == nil
+			plain := !p.Secure && !p.IsProxied()
 			// Without a password, root can log in only with a certificate, which needs TLS.
 			if *withRoot && plain {
 				return changed, exit.Errorf(exit.Usage, "without TLS, run paxosctl user add root, which sets one",

@@ -246,7 +246,7 @@ func (b *benchmark) lastError() error { return errors.Join(b.puts.lastErr, b.get
 // connect returns the clients that the workers share. Each prefers a different endpoint. On Kubernetes it returns one.
 func connect(p *cli.Cluster, workers int) (list []*client.Client, err error) {
 	n := min(max(len(p.Endpoints), (workers+workersPerConn-1)/workersPerConn), workers)
-	if p.Kube != nil {
+	if p.IsProxied() {
 		n = 1
 	}
 	for i := range n {

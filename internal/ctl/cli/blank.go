@@ -23,7 +23,7 @@ const (
 // answer too late. On Kubernetes failedAsBlank reports false, because the port-forwards are closed by now.
 func (env *Env) failedAsBlank(ctx context.Context, err error) bool {
 	p := env.Cluster
-	if p == nil || p.Kube != nil || ExitCode(err) != exit.Unavailable || !LacksQuorum(err) && !lacksLearner(err) {
+	if p == nil || p.IsProxied() || ExitCode(err) != exit.Unavailable || !LacksQuorum(err) && !lacksLearner(err) {
 		return false
 	}
 	ctx, cancel := context.WithTimeout(ctx, blankTimeout)

@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"context"
 	"errors"
-	"fmt"
 	"net/http"
 	"slices"
 	"strconv"
@@ -17,7 +16,6 @@ import (
 	"paxos/internal/base/exit"
 	"paxos/internal/cluster/diagnose"
 	"paxos/internal/cluster/kube"
-	"paxos/internal/cluster/local"
 	"paxos/internal/security/tlsnet"
 	"paxos/internal/wire/httpcall"
 	"paxos/internal/wire/nodeclient"
@@ -27,9 +25,8 @@ import (
 // Cluster is the cluster that a command talks to, with a client for its client services.
 type Cluster struct {
 	*client.Client                    // calls the client services
+	Platform                          // runs the nodes
 	Nodes          *nodeclient.Client // calls single nodes, over the connections of Client
-	Local          *local.Cluster     // nil unless it is a local cluster
-	Kube           *kube.Cluster      // nil if it is not on Kubernetes
 	Endpoints      []string
 	NodeAddress    string                // the address of --node, which Client then uses; otherwise ""
 	Secure         bool                  // the nodes speak TLS
@@ -37,6 +34,7 @@ type Cluster struct {
 	options        []client.Option       // for clients of nodes that are not on Kubernetes
 	authorization  string                // the Authorization header, or ""
 	awaitMembers   func([]client.Member) // resolves host names; nil on Kubernetes
+	apiServer      *kube.Cluster         // carries all requests; nil if they go straight to the nodes
 
 	// These fields keep requests from reaching another cluster.
 	dial  client.DialFunc // for a local cluster, refuses other processes at its ports
@@ -87,11 +85,11 @@ func (env *Env) findCluster(ctx context.Context) (*Cluster, error) {
 	if env.Kube.Enabled {
 		return env.findOnKube(ctx)
 	}
-	p, isSavedLocal, err := env.locate()
+	p, saved, err := env.locate()
 	if err != nil {
 		return nil, err
 	}
-	files, secure, err := env.tlsFor(p, isSavedLocal, given)
+	files, secure, err := env.tlsFor(saved, given)
 	if err != nil {
 		return nil, err
 	}
@@ -121,70 +119,33 @@ func (env *Env) findCluster(ctx context.Context) (*Cluster, error) {
 
 // startHint returns a specific hint for when no client service answers, or fallback if it has none.
 func (env *Env) startHint(err error, fallback string) string {
-	if env.Cluster != nil && env.Cluster.Kube != nil {
-		return env.scaleHint(err)
-	}
-	if hint := env.tlsHint(err); hint != "" {
+	if hint := env.tlsHint(err); hint != "" && !env.Cluster.IsProxied() {
 		return hint
 	}
-	if env.Cluster == nil || env.Cluster.Local == nil {
-		return fallback
-	}
-	if c, err := env.SavedCluster(); err != nil || c == nil {
-		return "nothing was changed; there is no local cluster in " + env.Data +
-			": see --endpoints, and paxosctl local up"
-	}
-	var ids []paxos.NodeID
-	c := env.Cluster.Local
-	for _, n := range c.NodesWithRole(paxos.ClientRole) {
-		ids = append(ids, n.ID)
-	}
-	if CountInState(c, local.Stopped) == len(c.Nodes()) {
-		return "nothing was changed; " + env.LocalCommand("start", nil)
-	}
-	if stopped := InState(c, ids, local.Stopped); len(stopped) > 0 {
-		return "nothing was changed; " + env.LocalCommand("start", stopped)
-	}
-	if paused := InState(c, ids, local.Paused); len(paused) > 0 {
-		return "nothing was changed; " + env.LocalCommand("resume", paused)
-	}
-	return fallback
+	return cmp.Or(env.Platform().outageHint(err), fallback)
 }
 
-// Nodes lists the nodes that gossip knows, and those that the platform has deployed although they do not run. The
-// platform is the local cluster or Kubernetes; other clusters have none.
+// Nodes lists the nodes that gossip knows, and those that the platform has deployed although they do not run.
 func (env *Env) Nodes(ctx context.Context, p *Cluster) ([]diagnose.Target, error) {
 	found, err := env.GossipMembers(ctx, p)
-	if err != nil && p.Local == nil && p.Kube == nil || httpcall.IsCertificateRefused(err) {
+	deployed := p.deployed()
+	if err != nil && len(deployed) == 0 || httpcall.IsCertificateRefused(err) {
 		return nil, err
 	}
-	// Without a platform, make nodes of other clusters refuse our requests. With one, every node that it lists must be
-	// examined, even if the node has another cluster's directory.
-	if p.Local == nil && p.Kube == nil {
+	// Make nodes of other clusters refuse our requests, unless the platform lists the nodes. Every node that it lists
+	// must be examined, even if the node has another cluster's directory.
+	if len(deployed) == 0 {
 		p.Nodes.Bind(found.Lineage)
 	}
 	var list []diagnose.Target
 	for _, m := range found.Members {
-		if p.Local != nil && (m.State == "left" || m.State == "dead") {
-			if _, has := p.Local.Node(m.ID); !has {
-				continue // it was removed
-			}
-		}
-		list = append(list, diagnose.Target{ID: m.ID, Role: m.Role, Address: p.addressOf(m), Gossip: m.State})
-	}
-	if p.Local != nil {
-		for _, n := range p.Local.Nodes() {
-			if !slices.ContainsFunc(list, func(t diagnose.Target) bool { return t.ID == n.ID }) {
-				list = append(list, diagnose.Target{ID: n.ID, Role: n.Role, Address: n.Address})
-			}
+		if address, belongs := p.addressOf(m); belongs {
+			list = append(list, diagnose.Target{ID: m.ID, Role: m.Role, Address: address, Gossip: m.State})
 		}
 	}
-	if p.Kube != nil {
-		for _, n := range p.Kube.Nodes() {
-			if !slices.ContainsFunc(list, func(t diagnose.Target) bool { return string(t.ID) == n.ID }) {
-				list = append(list,
-					diagnose.Target{ID: paxos.NodeID(n.ID), Role: paxos.RoleName(n.Role), Address: n.Address()})
-			}
+	for _, n := range deployed {
+		if !slices.ContainsFunc(list, func(t diagnose.Target) bool { return t.ID == n.ID }) {
+			list = append(list, n)
 		}
 	}
 	slices.SortFunc(list, diagnose.Target.Compare)
@@ -219,25 +180,22 @@ func (env *Env) GossipMembers(ctx context.Context, p *Cluster) (client.Members, 
 // addresses returns a role's addresses from flags, the environment or the platform, without gossip.
 func (env *Env) addresses(p *Cluster, role paxos.RoleName) []string {
 	given := map[paxos.RoleName][]string{paxos.ProposerRole: env.proposers, paxos.AcceptorRole: env.acceptors}[role]
-	if len(given) == 0 && p.Kube != nil {
-		return p.kubeAddresses(role)
+	switch deployed := p.deployed(); {
+	case len(given) > 0:
+		return given
+	case len(deployed) > 0:
+		return addressesWithRole(deployed, role)
+	case len(env.endpoints) > 0 || env.DataGiven: // flags override variables
+		return nil
 	}
-	if len(given) == 0 && p.Local == nil && len(env.endpoints) == 0 && !env.DataGiven { // flags override variables
-		given = FromEnvironment("PAXOS_" + strings.ToUpper(string(role)) + "_ENDPOINTS")
-	}
-	if len(given) == 0 && p.Local != nil {
-		for _, n := range p.Local.NodesWithRole(role) {
-			given = append(given, n.Address)
-		}
-	}
-	return given
+	return FromEnvironment("PAXOS_" + strings.ToUpper(string(role)) + "_ENDPOINTS")
 }
 
 // AddressesOf returns a role's addresses, both given and discovered. It also binds p to the cluster's id, so that nodes
 // of other clusters refuse its requests.
 func (env *Env) AddressesOf(ctx context.Context, p *Cluster, role paxos.RoleName) ([]string, error) {
 	list := env.addresses(p, role)
-	if p.Kube != nil && len(list) > 0 {
+	if p.IsProxied() && len(list) > 0 {
 		return list, nil // gossip would list the same nodes again, by their pods' addresses
 	}
 	found, err := env.GossipMembers(ctx, p)
@@ -269,26 +227,16 @@ func (p *Cluster) AuthorityFile() string { return p.tlsFiles.Authorities }
 
 // Transport returns a transport that reaches the nodes on Kubernetes or with TLS. It adds no login.
 func (p *Cluster) Transport() (http.RoundTripper, error) {
-	if p.Kube != nil {
-		return p.Kube, nil
+	if p.IsProxied() {
+		return p.apiServer, nil
 	}
 	_, err := p.tlsFiles.Config()
 	transport := &http.Transport{DisableCompression: true, DialContext: p.dial, DialTLSContext: p.dialTLS}
 	return tlsnet.Dialer{Cluster: func() paxos.Lineage { return paxos.Lineage{Cluster: p.id} }}.Bind(transport), err
 }
 
-// Location describes the cluster for messages.
-func (p *Cluster) Location() string {
-	switch {
-	case p.Kube != nil && p.Kube.Context != "":
-		return fmt.Sprintf("the cluster in namespace %s of context %s", p.Kube.Namespace, p.Kube.Context)
-	case p.Kube != nil:
-		return "the cluster in namespace " + p.Kube.Namespace
-	case p.Local != nil:
-		return "the local cluster in " + p.Local.Dir()
-	}
-	return "the cluster at " + strings.Join(p.Endpoints, ", ")
-}
+// IsProxied reports whether requests reach the nodes through Kubernetes' API server. p may be nil.
+func (p *Cluster) IsProxied() bool { return p != nil && p.apiServer != nil }
 
 // Examine asks all nodes for their health concurrently.
 func Examine(ctx context.Context, p *Cluster, list []diagnose.Target) diagnose.Status {
@@ -297,7 +245,7 @@ func Examine(ctx context.Context, p *Cluster, list []diagnose.Target) diagnose.S
 	return diagnose.Examine(list, func(t diagnose.Target) diagnose.NodeStatus {
 		status := fetchStatus(shortCtx, p, t)
 		isEndpoint := slices.ContainsFunc(p.Endpoints, func(e string) bool { return strings.HasSuffix(e, t.Address) })
-		if status.Health == nil && t.Role == paxos.ClientRole && p.Kube == nil && !isEndpoint {
+		if status.Health == nil && t.Role == paxos.ClientRole && !p.IsProxied() && !isEndpoint {
 			return retryAtEndpoints(ctx, p, status)
 		}
 		return status
@@ -307,7 +255,7 @@ func Examine(ctx context.Context, p *Cluster, list []diagnose.Target) diagnose.S
 // AnswerTimeout returns how long to wait for one node's answer. It is longer on Kubernetes, where a port-forward may
 // have to open first.
 func (p *Cluster) AnswerTimeout() time.Duration {
-	if p.Kube != nil {
+	if p.IsProxied() {
 		return 3 * diagnose.AnswerTimeout
 	}
 	return diagnose.AnswerTimeout
@@ -334,15 +282,7 @@ func fetchStatus(ctx context.Context, p *Cluster, t diagnose.Target) diagnose.No
 	}
 	status := diagnose.StatusOf(t, h, err)
 	if err != nil {
-		status.Problem, _ = Describe(err)
-		if p.Kube != nil && !p.Kube.Node(string(t.ID)).Up() {
-			status.Problem = p.Kube.Node(string(t.ID)).State()
-		}
-		if p.Local != nil {
-			if last := p.Local.State(t.ID).Hint; strings.Contains(last, paxos.BrokenInvariant) {
-				status.Problem = last
-			}
-		}
+		status.Problem = cmp.Or(p.WhySilent(t.ID), Sentence(err))
 	}
 	return status
 }

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"errors"
+	"fmt"
 	"net"
 	"net/http"
 	"regexp"
@@ -82,9 +83,9 @@ func (env *Env) findOnKube(ctx context.Context) (*Cluster, error) {
 	if err != nil {
 		return nil, kubeFailure(err)
 	}
-	p := &Cluster{Kube: c}
+	p := &Cluster{Platform: kubePlatform{c}, apiServer: c}
 	env.Cluster = p
-	p.Endpoints = p.kubeAddresses(paxos.ClientRole)
+	p.Endpoints = addressesWithRole(p.deployed(), paxos.ClientRole)
 	if len(p.Endpoints) == 0 {
 		return nil, exit.Errorf(exit.NotFound, "deploy first: "+c.DeployCommand(),
 			"no client service is deployed in the namespace %s", c.Namespace)
@@ -113,14 +114,15 @@ func (p *Cluster) connect(addresses []string) error {
 
 // ClientFor returns a client for addresses, with the cluster's transport and credentials.
 func (p *Cluster) ClientFor(addresses []string) (*client.Client, error) {
-	if p.Kube == nil {
+	if !p.IsProxied() {
 		options := append(slices.Clip(p.options), client.WithDialer(p.dial), client.WithCluster(p.id))
 		if p.authorization != "" {
 			options = append(options, client.WithAuthorization(p.authorization))
 		}
 		return client.New(p.withScheme(addresses), options...)
 	}
-	return client.New(addresses, client.WithHTTPClient(&http.Client{Transport: kubeTransport{p.Kube, p.authorization},
+	transport := kubeTransport{p.apiServer, p.authorization}
+	return client.New(addresses, client.WithHTTPClient(&http.Client{Transport: transport,
 		CheckRedirect: func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse }}))
 }
 
@@ -223,76 +225,84 @@ func proxyError(err error) *kube.Error {
 	return kubeErr
 }
 
-// kubeAddresses returns the Service addresses of a role's nodes.
-func (p *Cluster) kubeAddresses(role paxos.RoleName) (addresses []string) {
-	for _, n := range p.Kube.Nodes() {
-		if n.Role == string(role) {
-			addresses = append(addresses, n.Address())
-		}
+// kubePlatform is the platform of a cluster on Kubernetes.
+type kubePlatform struct{ *kube.Cluster }
+
+func (k kubePlatform) Location() string {
+	if k.Context != "" {
+		return fmt.Sprintf("the cluster in namespace %s of context %s", k.Namespace, k.Context)
 	}
-	return addresses
+	return "the cluster in namespace " + k.Namespace
 }
 
-// addressOf returns a member's address from gossip, unless Kubernetes has replaced that pod.
-func (p *Cluster) addressOf(m client.Member) string {
-	if p.Kube == nil {
-		return m.REST
+func (k kubePlatform) Reload(ctx context.Context) { _ = k.LoadNodes(ctx) }
+
+func (k kubePlatform) WhySilent(id paxos.NodeID) string {
+	if n := k.Node(string(id)); !n.Up() {
+		return n.State()
 	}
-	n := p.Kube.Node(string(m.ID))
-	host, _, err := net.SplitHostPort(m.REST)
-	current := err == nil && slices.ContainsFunc(n.Pods, func(pod kube.Pod) bool { return pod.IP == host })
-	if n.Role == "" || current {
-		return m.REST
-	}
-	return n.Address()
+	return ""
 }
 
-// StartCommand returns a command that starts the nodes or shows why they do not run, or "".
-func (env *Env) StartCommand(p *Cluster, ids []paxos.NodeID) string {
-	switch {
-	case p == nil || len(ids) == 0:
-		return ""
-	case p.Local != nil:
-		return env.LocalCommand("start", ids)
-	case p.Kube == nil:
-		return ""
-	}
+func (k kubePlatform) StartCommand(ids []paxos.NodeID) string {
 	var scaled, others []string
 	for _, id := range ids {
-		switch n := p.Kube.Node(string(id)); {
+		switch n := k.Node(string(id)); {
 		case n.Deployed && n.Replicas == 0 && !n.OnMachine():
 			scaled = append(scaled, n.ID)
 		default:
-			if line := p.Kube.Remedy(n); line != "" && !slices.Contains(others, line) {
+			if line := k.Remedy(n); line != "" && !slices.Contains(others, line) {
 				others = append(others, line)
 			}
 		}
 	}
 	if len(scaled) > 0 {
-		others = slices.Insert(others, 0, p.Kube.Kubectl("scale deployment "+strings.Join(scaled, " ")+" --replicas=1"))
+		others = slices.Insert(others, 0, k.Kubectl("scale deployment "+strings.Join(scaled, " ")+" --replicas=1"))
 	}
 	return strings.Join(others, "; ")
 }
 
-// scaleHint returns the hint for when no client service answers on Kubernetes.
-func (env *Env) scaleHint(err error) string {
-	p := env.Cluster
+func (k kubePlatform) Remedies() diagnose.Platform {
+	return diagnose.Platform{State: k.WhySilent, Kubectl: k.Kubectl, LostClaim: kube.LostClaim,
+		Start: func(_ string, ids []paxos.NodeID) string { return k.StartCommand(ids) }}
+}
+
+// deployed lists the nodes by the addresses of their Services.
+func (k kubePlatform) deployed() (list []diagnose.Target) {
+	for _, n := range k.Nodes() {
+		list = append(list, diagnose.Target{ID: paxos.NodeID(n.ID), Role: paxos.RoleName(n.Role), Address: n.Address()})
+	}
+	return list
+}
+
+// addressOf returns a member's address from gossip, unless Kubernetes has replaced that pod.
+func (k kubePlatform) addressOf(m client.Member) (string, bool) {
+	n := k.Node(string(m.ID))
+	host, _, err := net.SplitHostPort(m.REST)
+	current := err == nil && slices.ContainsFunc(n.Pods, func(pod kube.Pod) bool { return pod.IP == host })
+	if n.Role == "" || current {
+		return m.REST, true
+	}
+	return n.Address(), true
+}
+
+func (k kubePlatform) outageHint(err error) string {
 	listCtx, cancel := context.WithTimeout(context.Background(), diagnose.AnswerTimeout)
 	defer cancel()
-	_ = p.Kube.LoadNodes(listCtx) // after an error, the previous listing is used
+	k.Reload(listCtx)
 	var down []paxos.NodeID
-	for _, n := range p.Kube.Nodes() {
+	for _, n := range k.Nodes() {
 		if n.Role == string(paxos.ClientRole) && !n.Up() {
 			down = append(down, paxos.NodeID(n.ID))
 		}
 	}
-	if line := env.StartCommand(p, down); line != "" {
+	if line := k.StartCommand(down); line != "" {
 		return "nothing was changed; " + line
 	}
 	if e, ok := errors.AsType[*kube.Error](err); ok && e.Hint != "" {
 		return "nothing was changed; " + strings.TrimPrefix(e.Hint, "nothing was changed; ")
 	}
-	return "nothing was changed; " + p.Kube.Kubectl("get pods") + " shows which nodes run"
+	return "nothing was changed; " + k.Kubectl("get pods") + " shows which nodes run"
 }
 
 // cmdPattern matches a paxosctl command in a text, and a flag that selects its cluster.
@@ -300,7 +310,7 @@ var cmdPattern = regexp.MustCompile(`\bpaxosctl (?:(?:user|role|auth|lease|membe
 
 // AddClusterFlags adds the flags that select the current cluster to the commands in text.
 func (env *Env) AddClusterFlags(text string) string {
-	if env.Cluster == nil || env.Cluster.Kube == nil {
+	if !env.Cluster.IsProxied() {
 		return env.addDataFlag(text)
 	}
 	return cmdPattern.ReplaceAllStringFunc(text, func(line string) string {

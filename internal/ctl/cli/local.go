@@ -1,14 +1,17 @@
 package cli
 
 import (
+	"context"
 	"regexp"
 	"slices"
 	"strings"
 
 	"github.com/spf13/cobra"
 
+	"paxos/client"
 	"paxos/internal/base/exit"
 	"paxos/internal/base/human"
+	"paxos/internal/cluster/diagnose"
 	"paxos/internal/cluster/local"
 	"paxos/internal/node/config"
 	"paxos/paxos"
@@ -128,4 +131,105 @@ func (dir *LocalDir) SavedCluster() (*local.Cluster, error) {
 		return nil, err
 	}
 	return local.New(opts)
+}
+
+// localPlatform is the platform of the local cluster in dir. That cluster may never have been started.
+type localPlatform struct {
+	dir     *LocalDir
+	cluster *local.Cluster
+}
+
+func (l *localPlatform) Location() string { return "the local cluster in " + l.cluster.Dir() }
+
+func (l *localPlatform) Reload(context.Context) {
+	if c, _ := l.dir.SavedCluster(); c != nil {
+		l.cluster = c
+	}
+}
+
+func (l *localPlatform) isSaved() bool {
+	c, _ := l.dir.SavedCluster() // nil after an error
+	return c != nil
+}
+
+func (l *localPlatform) WhySilent(id paxos.NodeID) string {
+	if last := l.cluster.State(id).Hint; strings.Contains(last, paxos.BrokenInvariant) {
+		return last
+	}
+	return ""
+}
+
+func (l *localPlatform) StartCommand(ids []paxos.NodeID) string {
+	paused, stopped := InState(l.cluster, ids, local.Paused), InState(l.cluster, ids, local.Stopped)
+	switch {
+	case !l.isSaved():
+		return l.dir.LocalCommand("up", nil)
+	case len(paused) > 0:
+		return l.dir.LocalCommand("resume", paused)
+	case len(stopped) == 0:
+		return ""
+	case len(stopped) == CountInState(l.cluster, local.Stopped):
+		return l.dir.LocalCommand("start", nil) // without names, it starts the stopped nodes
+	}
+	return l.dir.LocalCommand("start", stopped)
+}
+
+func (l *localPlatform) Remedies() diagnose.Platform {
+	return diagnose.Platform{
+		Local: true,
+		State: func(id paxos.NodeID) string {
+			if status := l.cluster.State(id).Status; status != local.Running {
+				return string(status)
+			}
+			return ""
+		},
+		Start: func(state string, ids []paxos.NodeID) string {
+			switch {
+			case !l.isSaved():
+				return l.dir.LocalCommand("up", nil)
+			case state == string(local.Paused):
+				return l.dir.LocalCommand("resume", ids)
+			case state == "":
+				return ""
+			}
+			return l.dir.LocalCommand("start", ids)
+		},
+		Heal: l.dir.LocalCommand("heal", nil),
+		Restart: func(ids []paxos.NodeID) string {
+			return l.dir.LocalCommand("stop", ids) + " && " + l.dir.LocalCommand("start", ids)
+		},
+	}
+}
+
+func (l *localPlatform) deployed() (list []diagnose.Target) {
+	for _, n := range l.cluster.Nodes() {
+		list = append(list, diagnose.Target{ID: n.ID, Role: n.Role, Address: n.Address})
+	}
+	return list
+}
+
+func (l *localPlatform) addressOf(m client.Member) (string, bool) {
+	_, has := l.cluster.Node(m.ID)
+	return m.REST, has || m.State != "left" && m.State != "dead"
+}
+
+func (l *localPlatform) outageHint(error) string {
+	c := l.cluster
+	var services []paxos.NodeID
+	for _, n := range c.NodesWithRole(paxos.ClientRole) {
+		services = append(services, n.ID)
+	}
+	paused, stopped := InState(c, services, local.Paused), InState(c, services, local.Stopped)
+	switch {
+	case !l.isSaved():
+		return "nothing was changed; there is no local cluster in " + l.dir.Data +
+			": see --endpoints, and paxosctl local up"
+	case CountInState(c, local.Stopped) == len(c.Nodes()):
+		return "nothing was changed; " + l.dir.LocalCommand("start", nil)
+	case len(stopped) > 0:
+		return "nothing was changed; " + l.dir.LocalCommand("start", stopped)
+	case len(paused) > 0:
+		return "nothing was changed; " + l.dir.LocalCommand("resume", paused)
+	}
+	return ""
 }

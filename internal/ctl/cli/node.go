@@ -30,11 +30,8 @@ func (env *Env) useNode(ctx context.Context, p *Cluster) error {
 // AddressOf returns a node's address. It asks Kubernetes or the local cluster before gossip, because they need no
 // running node.
 func (env *Env) AddressOf(ctx context.Context, p *Cluster, id paxos.NodeID) (string, error) {
-	if p.Kube != nil && p.Kube.Node(string(id)).Role != "" {
-		return p.Kube.Node(string(id)).Address(), nil
-	}
-	if p.Local != nil {
-		if n, ok := p.Local.Node(id); ok {
+	for _, n := range p.deployed() {
+		if n.ID == id {
 			return n.Address, nil
 		}
 	}

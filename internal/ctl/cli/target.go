@@ -138,46 +138,48 @@ func emptyValueError(source string) error {
 }
 
 // locate returns the selected cluster, without a client yet. It is not for Kubernetes. The cluster's endpoints are
-// those that the user gave, or else those of the local cluster in the directory Env.Data. saved reports whether that
-// directory holds the saved options of a local cluster.
-func (env *Env) locate() (p *Cluster, saved bool, err error) {
+// those that the user gave, or else those of the local cluster in the directory Env.Data. saved is that local cluster
+// if the directory holds its saved options, or nil.
+func (env *Env) locate() (p *Cluster, saved *local.Cluster, err error) {
 	t := env.target
-	p = &Cluster{Endpoints: t.endpoints.list, dial: env.dial}
+	p = &Cluster{Endpoints: t.endpoints.list, Platform: addressPlatform(t.endpoints.list), dial: env.dial}
 	if len(p.Endpoints) > 0 && !t.data {
-		return p, false, nil
+		return p, nil, nil
 	}
 	c, err := env.SavedCluster()
 	if err != nil {
-		return nil, false, err
+		return nil, nil, err
 	}
-	saved = c != nil
+	saved = c
 	// If addresses are given besides the directory, any cluster may listen there. So send the directory's cluster id,
 	// for the nodes to check.
-	if t.data && (!saved || len(p.Endpoints)+len(env.proposers)+len(env.acceptors) > 0) {
+	if t.data && (saved == nil || len(p.Endpoints)+len(env.proposers)+len(env.acceptors) > 0) {
 		disks := local.Disks(env.Data)
-		if !saved && len(disks) == 0 {
-			return nil, false, env.noCluster()
+		if saved == nil && len(disks) == 0 {
+			return nil, nil, env.noCluster()
 		}
 		if p.id, err = local.ClusterOn(disks); err != nil {
-			return nil, false, err
+			return nil, nil, err
 		}
 		p.blank = p.id.IsZero()
 	}
 	switch {
 	case len(p.Endpoints) > 0:
-		return p, false, nil
-	case saved:
+		return p, nil, nil
+	case saved != nil:
 		p.dial = c.Dial
 	default:
 		if c, err = local.New(local.Options{Dir: env.Data}); err != nil {
-			return nil, false, err
+			return nil, nil, err
 		}
 	}
 	for _, n := range c.NodesWithRole(paxos.ClientRole) {
 		p.Endpoints = append(p.Endpoints, n.Address)
 	}
-	if saved || !t.data {
-		p.Local = c
+	if saved != nil || !t.data {
+		p.Platform = &localPlatform{&env.LocalDir, c}
+	} else {
+		p.Platform = addressPlatform(p.Endpoints)
 	}
 	return p, saved, err
 }

@@ -14,6 +14,7 @@ import (
 	"paxos/client"
 	"paxos/internal/base/exit"
 	"paxos/internal/base/human"
+	"paxos/internal/cluster/local"
 	"paxos/internal/security/certs"
 )
 
@@ -29,9 +30,9 @@ func (env *Env) tlsFlags(cmd *cobra.Command) {
 }
 
 // tlsFor returns the TLS files for a cluster, and whether to use TLS. The flags, the environment, a local cluster or an
-// https:// endpoint may ask for TLS. given are the endpoints that the user has named, and isSavedLocal is true for a
-// local cluster that was found by its saved options. tlsFor also renews an operator's certificate that is near its end.
-func (env *Env) tlsFor(p *Cluster, isSavedLocal bool, given endpoints) (files client.TLSFiles, secure bool, err error) {
+// https:// endpoint may ask for TLS. given are the endpoints that the user has named, and saved is the local cluster
+// if it was found by its saved options, or nil. tlsFor also renews an operator's certificate that is near its end.
+func (env *Env) tlsFor(saved *local.Cluster, given endpoints) (files client.TLSFiles, secure bool, err error) {
 	var none, defaults client.TLSFiles
 	countScheme := func(name string) (n int) {
 		for _, address := range given.list {
@@ -48,8 +49,8 @@ func (env *Env) tlsFor(p *Cluster, isSavedLocal bool, given endpoints) (files cl
 			"and --tls-key", given.source)
 	case plain:
 		return none, false, nil
-	case isSavedLocal: // any $PAXOS_TLS_* variables are meant for another cluster
-		defaults, _ = p.Local.TLS()
+	case saved != nil: // any $PAXOS_TLS_* variables are meant for another cluster
+		defaults, _ = saved.TLS()
 	default:
 		defaults = client.TLSFiles{Authorities: fileOf("tls-ca", ""), Certificate: fileOf("tls-cert", ""),
 			Key: fileOf("tls-key", "")}
@@ -57,7 +58,7 @@ func (env *Env) tlsFor(p *Cluster, isSavedLocal bool, given endpoints) (files cl
 	files = client.TLSFiles{Authorities: cmp.Or(env.tls.Authorities, defaults.Authorities),
 		Certificate: cmp.Or(env.tls.Certificate, defaults.Certificate), Key: cmp.Or(env.tls.Key, defaults.Key)}
 	if files == none && countScheme("https") == 0 {
-		if !isSavedLocal {
+		if saved == nil {
 			err = checkNoTLSWanted()
 		}
 		return none, false, err

@@ -46,8 +46,8 @@ func (t Tokens) Add(p *Cluster, l client.Login) {
 }
 
 func (p *Cluster) savedLogin(l client.Login) SavedLogin {
-	if p.Kube != nil {
-		return SavedLogin{Login: l, Context: p.Kube.Context, Namespace: p.Kube.Namespace}
+	if p.IsProxied() {
+		return SavedLogin{Login: l, Context: p.apiServer.Context, Namespace: p.apiServer.Namespace}
 	}
 	saved, scheme := SavedLogin{Login: l, TLS: p.tlsFiles}, "http://"
 	if p.Secure {
@@ -95,8 +95,8 @@ func TokenFile() (string, error) {
 
 // TokenKey returns the cluster's key in Tokens.
 func (p *Cluster) TokenKey() string {
-	if p.Kube != nil {
-		return p.Kube.Kubectl("")
+	if p.IsProxied() {
+		return p.apiServer.Kubectl("")
 	}
 	list := slices.Clone(p.Endpoints)
 	slices.Sort(list)
@@ -145,7 +145,7 @@ func (t Tokens) Save() error {
 
 // find returns the cluster's login, or else the longest-lived login for a superset of its addresses.
 func (t Tokens) find(p *Cluster) (login SavedLogin, found bool) {
-	if login, found = t[p.TokenKey()]; found || p.Kube != nil {
+	if login, found = t[p.TokenKey()]; found || p.IsProxied() {
 		return login, found
 	}
 	for name, l := range t {

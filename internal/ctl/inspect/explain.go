@@ -12,8 +12,6 @@ import (
 	"paxos/internal/base/exit"
 	"paxos/internal/base/human"
 	"paxos/internal/cluster/diagnose"
-	"paxos/internal/cluster/kube"
-	"paxos/internal/cluster/local"
 	"paxos/internal/ctl/cli"
 	"paxos/paxos"
 )
@@ -42,7 +40,7 @@ tell, or Kubernetes' API server is unreachable. Exit code 2: that server denies 
 		if err := cli.CheckProxy(st, true); err != nil {
 			return err
 		}
-		e := diagnose.Explain(st, platformOf(env, p))
+		e := diagnose.Explain(st, platformOf(p))
 		if err := checkHadTime(ctx, env, p, st, e); err != nil {
 			return err
 		}
@@ -141,50 +139,9 @@ func checkCanStop(e diagnose.Explanation, names []string) error {
 	return nil
 }
 
-// processState returns why a node's process does not run, or "".
-func processState(p *cli.Cluster, id paxos.NodeID) string {
-	switch {
-	case p.Kube != nil:
-		if n := p.Kube.Node(string(id)); !n.Up() {
-			return n.State()
-		}
-	case p.Local != nil:
-		if st := p.Local.State(id); st.Status != local.Running {
-			return string(st.Status)
-		}
-	}
-	return ""
-}
-
-// startLocal returns the command that starts or resumes local nodes, given their processState. It returns "" if they
-// run.
-func startLocal(env *cli.Env, state string, ids []paxos.NodeID) string {
-	switch c, err := env.SavedCluster(); {
-	case err != nil || c == nil:
-		return env.LocalCommand("up", nil)
-	case state == string(local.Paused):
-		return env.LocalCommand("resume", ids)
-	case state == "":
-		return ""
-	}
-	return env.LocalCommand("start", ids)
-}
-
-// platformOf returns the repair commands for the cluster's platform: Kubernetes or local processes.
-func platformOf(env *cli.Env, p *cli.Cluster) diagnose.Platform {
-	platform := diagnose.Platform{State: func(id paxos.NodeID) string { return processState(p, id) }}
+// platformOf returns what a diagnosis needs to know about the cluster's platform and endpoints.
+func platformOf(p *cli.Cluster) diagnose.Platform {
+	platform := p.Remedies()
 	platform.Endpoints = p.Endpoints
-	switch {
-	case p.Kube != nil:
-		platform.Kubectl, platform.LostClaim = p.Kube.Kubectl, kube.LostClaim
-		platform.Start = func(_ string, ids []paxos.NodeID) string { return env.StartCommand(p, ids) }
-	case p.Local != nil:
-		platform.Local = true
-		platform.Start = func(state string, ids []paxos.NodeID) string { return startLocal(env, state, ids) }
-		platform.Heal = env.LocalCommand("heal", nil)
-		platform.Restart = func(ids []paxos.NodeID) string {
-			return env.LocalCommand("stop", ids) + " && " + env.LocalCommand("start", ids)
-		}
-	}
 	return platform
 }

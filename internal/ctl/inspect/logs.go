@@ -148,15 +148,9 @@ func (l *logsCmd) showPast(ctx context.Context, p *cli.Cluster, args []string) e
 	return l.writeAll(ctx, events)
 }
 
-// noteSilence prints why a node does not answer. The pod's state in Kubernetes is preferred to the request's error.
+// noteSilence prints why a node does not answer. What the platform knows is preferred to the request's error.
 func (l *logsCmd) noteSilence(p *cli.Cluster, id paxos.NodeID, err error) {
-	why := cli.Sentence(err)
-	if p.Kube != nil {
-		if n := p.Kube.Node(string(id)); n.Role != "" && !n.Up() {
-			why = n.State()
-		}
-	}
-	l.note("%s does not answer: %s", id, why)
+	l.note("%s does not answer: %s", id, cmp.Or(p.WhySilent(id), cli.Sentence(err)))
 }
 
 func (l *logsCmd) note(format string, args ...any) {

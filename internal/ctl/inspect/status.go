@@ -13,7 +13,6 @@ import (
 	"paxos/internal/base/human"
 	"paxos/internal/base/sleep"
 	"paxos/internal/cluster/diagnose"
-	"paxos/internal/cluster/local"
 	"paxos/internal/ctl/cli"
 	"paxos/paxos"
 )
@@ -96,10 +95,10 @@ func checkUsable(env *cli.Env, st diagnose.Status) error {
 	const quorum = "a quorum of acceptors and one proposer are needed; "
 	var platform diagnose.Platform
 	if env.Cluster != nil {
-		platform = platformOf(env, env.Cluster)
+		platform = platformOf(env.Cluster)
 	}
 	service := st.Service(platform.Endpoints)
-	switch startAll := startHint(env, st.Silent("")); {
+	switch startAll := env.Platform().StartCommand(st.Silent("")); {
 	case service.Leader != "" && st.HasUnexplainedSilence(platform.State):
 		// A client service reaches a leader, so the silent nodes may be hidden only from paxosctl.
 	case st.Leader == "" && !learnerReady:
@@ -114,7 +113,7 @@ func checkUsable(env *cli.Env, st diagnose.Status) error {
 	case !learnerReady:
 		return exit.Errorf(exit.Unavailable, cmp.Or(startAll, startLearner), "%s", noLearner)
 	case !hasClientService:
-		return exit.Errorf(exit.Unavailable, cmp.Or(startHint(env, st.Silent(paxos.ClientRole)),
+		return exit.Errorf(exit.Unavailable, cmp.Or(env.Platform().StartCommand(st.Silent(paxos.ClientRole)),
 			"start a client service"), "no client service answers: nothing can be written or read")
 	case service.Refused:
 		return exit.Errorf(exit.Unavailable, cmp.Or(startAll, "paxosctl explain"), "%s", service.Sentence())
@@ -129,28 +128,6 @@ func checkUsable(env *cli.Env, st diagnose.Status) error {
 }
 
 const startLearner = "start a learner; paxosctl members lists the nodes"
-
-// startHint returns the command that brings silent nodes back, or "".
-func startHint(env *cli.Env, silent []paxos.NodeID) string {
-	p := env.Cluster
-	if p == nil || p.Local == nil {
-		return env.StartCommand(p, silent)
-	}
-	if c, err := env.SavedCluster(); err != nil || c == nil {
-		return env.LocalCommand("up", nil)
-	}
-	if paused := cli.InState(p.Local, silent, local.Paused); len(paused) > 0 {
-		return env.LocalCommand("resume", paused)
-	}
-	stopped := cli.InState(p.Local, silent, local.Stopped)
-	switch len(stopped) {
-	case 0:
-		return ""
-	case cli.CountInState(p.Local, local.Stopped):
-		return env.LocalCommand("start", nil) // without names, it starts the stopped nodes
-	}
-	return env.LocalCommand("start", stopped)
-}
 
 func printStatus(env *cli.Env, st diagnose.Status) error {
 	return env.Print(st, func(row func(...any)) {

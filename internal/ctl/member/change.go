@@ -66,7 +66,7 @@ func changeCommand(env *cli.Env, cmd *cobra.Command,
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
 		return env.WithCluster(cmd, func(ctx context.Context, p *cli.Cluster) error {
 			c := &memberChange{Env: env, cluster: p, steps: []memberStep{}}
-			if c.Warn = env.Note; p.Local != nil {
+			if c.Warn = env.Note; p.Remedies().Local {
 				c.AddCommand = func(id paxos.NodeID) string { return env.LocalCommand("add", []paxos.NodeID{id}) }
 			}
 			if err := c.discoverWithRetry(ctx); err != nil {

@@ -120,17 +120,13 @@ func (t *terminal) newStage(ctx context.Context, p *cli.Cluster) *scene.Stage {
 	stage.Targets = func() []diagnose.Target {
 		lookupCtx, cancel := context.WithTimeout(ctx, p.AnswerTimeout())
 		defer cancel()
-		if p.Kube != nil {
-			_ = p.Kube.LoadNodes(lookupCtx) // on an error the previous list of pods is used
-		} else if c, _ := t.SavedCluster(); c != nil && p.Local != nil {
-			p.Local = c // a scene may add nodes
-		}
+		p.Reload(lookupCtx)              // a scene may add nodes
 		list, _ := t.Nodes(lookupCtx, p) // on an error the list is empty, which the scene reports
 		return list
 	}
-	if p.Kube != nil {
-		stage.Kubectl = p.Kube.Kubectl
-	} else if c, _ := t.SavedCluster(); c != nil && p.Local != nil {
+	remedies := p.Remedies()
+	stage.Kubectl = remedies.Kubectl
+	if c, _ := t.SavedCluster(); c != nil && remedies.Local {
 		stage.Faults = &local.Faults{Dir: c.Dir(), Authorization: p.Authorization()}
 	}
 	return stage

@@ -49,7 +49,7 @@ when its own stops answering. The page then has the rights of your certificate, 
 			}
 			return env.Print(map[string]string{"url": address}, func(row func(...any)) { row(address) })
 		}
-		if p.Kube == nil && !p.Secure && !*alwaysForward {
+		if !p.IsProxied() && !p.Secure && !*alwaysForward {
 			address := service.JoinPath("ui/").String()
 			return open(address, address)
 		}
