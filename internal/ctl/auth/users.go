@@ -29,11 +29,10 @@ func changeCommand(env *cli.Env, cmd *cobra.Command, message string,
 			words[i] = human.Cell(args[i])
 		}
 		env.RecordChange(message, words...)
-		if env.Format == "json" {
-			return env.PrintJSON(changed, "  ")
-		}
-		env.Note(message, words...)
-		return nil
+		return env.PrintWith(changed, func() error {
+			env.Note(message, words...)
+			return nil
+		})
 	})
 	return cmd
 }

@@ -97,7 +97,7 @@ func (l *loader) openSelection(ctx context.Context, a *openPlace, s selection) (
 	} else if b.header.Cluster != s.base.Cluster || b.header.Slot != s.base.Last {
 		return nil, l.recordDamage(ctx, a, s.base, errors.New("it has another state than its name says"))
 	}
-	noteProgress(l.Printer, "taking %s, of the cluster %s", human.Cell(b.name), s.base.Cluster)
+	l.Inform("taking %s, of the cluster %s", human.Cell(b.name), s.base.Cluster)
 	base := salvage.SourceFromBase(b.name, b.header.Cluster, b.base())
 	base.Saved = s.base.EffectiveTime()
 	return []*salvage.Source{base, log}, nil
@@ -238,10 +238,10 @@ func (l *loader) reportTarget(a *openPlace, plan *salvage.Plan, state *kv.View) 
 			"the archive does not have revision %d: its last earlier one is %d, of %s", l.revision, state.Revision(),
 			utcTime(moment))
 	}
-	noteProgress(l.Printer, "the state is that of %s, %v ago, at revision %d", utcAndLocalTime(moment),
+	l.Inform("the state is that of %s, %v ago, at revision %d", utcAndLocalTime(moment),
 		time.Since(moment).Round(time.Second), state.Revision())
 	if l.until.isRelative {
-		noteProgress(l.Printer, "if you repeat the command, write --until %s, or it takes a later state",
+		l.Inform("if you repeat the command, write --until %s, or it takes a later state",
 			moment.UTC().Format(time.RFC3339Nano))
 	}
 	return moment, nil

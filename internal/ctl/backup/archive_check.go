@@ -47,7 +47,7 @@ func (l *loader) recordDamage(ctx context.Context, a *openPlace, f *archive.File
 		return err
 	}
 	if a.damagedCount++; a.damagedCount <= maxDamageReported {
-		noteProgress(l.Printer, "%v", damage)
+		l.Inform("%v", damage)
 	}
 	if lacksKey {
 		a.missingKeyErr = damage

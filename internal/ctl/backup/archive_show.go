@@ -66,7 +66,7 @@ func (l *loader) showArchive(ctx context.Context, a *openPlace) error {
 	} else if separate.Name == "" {
 		return exit.Errorf(exit.Failure, repairHint, "the archive can restore nothing: it has no complete base")
 	}
-	noteProgress(l.Printer, "the archive has no complete base: only separate backups, and the log after them, can "+
+	l.Inform("the archive has no complete base: only separate backups, and the log after them, can " +
 		"be restored; see paxosctl backup list")
 	return nil
 }
@@ -169,10 +169,10 @@ func (l *loader) verifyArchive(ctx context.Context, a *openPlace) error {
 		}
 	}
 	if a.undecryptedBases > 0 {
-		noteProgress(l.Printer, "warning: no --identity opens %s; those periods need another key",
+		l.Inform("warning: no --identity opens %s; those periods need another key",
 			human.Count(a.undecryptedBases, "base"))
 	}
-	noteProgress(l.Printer, "all listed periods can be restored, and the newest state was replayed")
+	l.Inform("all listed periods can be restored, and the newest state was replayed")
 	return nil
 }
 

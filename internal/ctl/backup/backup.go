@@ -118,7 +118,7 @@ func (b *backupCmd) backUpEncrypted(ctx context.Context, p *cli.Cluster, isStrea
 // toOutput writes the backup to standard output and its summary to standard error.
 func (b *backupCmd) toOutput(cmd *cobra.Command) error {
 	switch {
-	case b.Format == "json":
+	case b.IsJSON():
 		return exit.Usagef("-o json cannot be used when the backup goes to standard output")
 	case cli.IsTerminal(b.Out):
 		return exit.Usagef("refusing to write a binary backup to a terminal: name a file, or redirect standard output")

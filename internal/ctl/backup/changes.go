@@ -112,12 +112,12 @@ func (c *changesCmd) listFromStore(env *cli.Env, cmd *cobra.Command) error {
 		if c.keys.End == "" {
 			advice = "for a prefix, add --prefix"
 		}
-		noteProgress(c.Printer, "the store's history has no change of %s; %s", human.Quote(c.keys.Key), advice)
+		c.Inform("the store's history has no change of %s; %s", human.Quote(c.keys.Key), advice)
 	}
 	if list.More {
-		noteProgress(c.Printer, "earlier changes are left out: see --limit")
+		c.Inform("earlier changes are left out: see --limit")
 	} else if list.Compacted > 0 {
-		noteProgress(c.Printer, "the history begins at revision %d; an archive has earlier changes", list.Compacted)
+		c.Inform("the history begins at revision %d; an archive has earlier changes", list.Compacted)
 	}
 	return c.print()
 }
@@ -163,18 +163,17 @@ func (c *changesCmd) run(ctx context.Context, address string) error {
 		switch {
 		case !gap.To.After(c.since.Time) || !gap.From.Before(c.upTo.Time):
 		case gap.IsFork:
-			noteProgress(c.Printer,
-				"at %s the cluster went on with another history, without the last changes before %s",
+			c.Inform("at %s the cluster went on with another history, without the last changes before %s",
 				utcTime(gap.To), utcTime(gap.From))
 		default:
-			noteProgress(c.Printer, "the archive has no changes from %s to %s: a gap", utcTime(gap.From),
+			c.Inform("the archive has no changes from %s to %s: a gap", utcTime(gap.From),
 				utcTime(gap.To))
 		}
 	}
 	if c.omitted > 0 {
-		noteProgress(c.Printer, "%s left out: see --limit and --until", human.Count(c.omitted, "earlier change"))
+		c.Inform("%s left out: see --limit and --until", human.Count(c.omitted, "earlier change"))
 	} else if len(c.changes) == 0 {
-		noteProgress(c.Printer, "the archive has no such change since %s: see --since and --prefix",
+		c.Inform("the archive has no such change since %s: see --since and --prefix",
 			utcTime(c.since.Time))
 	}
 	return cmp.Or(c.print(), archiveError(a.missingKeyErr))

@@ -101,9 +101,7 @@ func (b *backupCmd) backUpFromAny(ctx context.Context, p *cli.Cluster, learners 
 		if out.Writer != nil && to.isStream {
 			break
 		}
-		if sentence, _ := cli.Describe(err); b.Format != "json" { // in JSON, stderr is only for failures
-			b.Note("%s; beginning again with the learner at %s", sentence, learners[i+1])
-		}
+		b.Inform("%s; beginning again with the learner at %s", cli.Sentence(err), learners[i+1])
 	}
 	return Summary{}, backupError(cmp.Or(last, errNoLearner()))
 }
@@ -132,9 +130,9 @@ func (b *backupCmd) furthestFirst(ctx context.Context, p *cli.Cluster, learners 
 	sorted := make([]string, len(list))
 	for i, l := range list {
 		sorted[i] = l.address
-		if l.applied == 0 && b.Format != "json" {
-			b.Note("the learner at %s does not answer, and may have newer data", l.address)
-		} else if i == 0 && b.Format != "json" {
+		if l.applied == 0 {
+			b.Inform("the learner at %s does not answer, and may have newer data", l.address)
+		} else if i == 0 && !b.IsJSON() {
 			b.WarnIfNotCaughtUp(client.Freshness{NotCaughtUp: !l.caughtUp, Learner: l.id})
 		}
 	}
@@ -225,10 +223,9 @@ func (s *throttledState) timeoutError() error {
 
 func (s *throttledState) Write(b []byte) (int, error) {
 	s.bytes += int64(len(b))
-	if since := time.Since(s.lastPrinted); s.Format != "json" &&
-		(since > time.Minute || since > 2*time.Second && cli.IsTerminal(s.Err)) {
+	if since := time.Since(s.lastPrinted); since > time.Minute || since > 2*time.Second && cli.IsTerminal(s.Err) {
 		s.lastPrinted = time.Now()
-		s.Note("%s so far", human.Bytes(paxos.Number(s.bytes)))
+		s.Inform("%s so far", human.Bytes(paxos.Number(s.bytes)))
 	}
 	for part := range slices.Chunk(b, maxBurst) {
 		if s.limit.WaitN(s.ctx, len(part)) != nil { // fails early if the deadline is too near

@@ -48,7 +48,7 @@ func (l *loader) loadEtcd(ctx context.Context, name string, from source, stream 
 	db, err := read(ctx, file, func(checked, size int64, changes int) {
 		select {
 		case <-slow:
-			noteProgress(l.Printer, "%s of %s checked, %s read", human.Bytes(paxos.Number(checked)),
+			l.Inform("%s of %s checked, %s read", human.Bytes(paxos.Number(checked)),
 				human.Bytes(paxos.Number(size)), human.Count(changes, "change"))
 		default:
 		}
@@ -61,7 +61,7 @@ func (l *loader) loadEtcd(ctx context.Context, name string, from source, stream 
 	if db.HasFullState {
 		origin = "this store"
 	}
-	noteProgress(l.Printer, "%s is from %s at revision %d: %s, %s and %s", sourceName(name), origin,
+	l.Inform("%s is from %s at revision %d: %s, %s and %s", sourceName(name), origin,
 		db.State.Revision(),
 		human.Count(sizes.Keys, "key"), human.Count(sizes.Leases, "lease"),
 		human.Count(len(db.State.Users().Names()), "user"))

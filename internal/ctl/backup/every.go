@@ -3,7 +3,6 @@ package backup
 import (
 	"context"
 	"errors"
-	"fmt"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -112,10 +111,8 @@ func (k *scheduleCmd) untilDue(ctx context.Context, p *cli.Cluster) (time.Durati
 	if last.Name == "" || age >= k.every || age < 0 {
 		return 0, nil
 	}
-	if k.Format != "json" {
-		k.Note("the last backup is %v old; the next one is made in %v",
-			age.Round(time.Second), (k.every - age).Round(time.Second))
-	}
+	k.Inform("the last backup is %v old; the next one is made in %v",
+		age.Round(time.Second), (k.every - age).Round(time.Second))
 	return k.every - age, nil
 }
 
@@ -137,16 +134,10 @@ func fetchClusterID(ctx context.Context, p *cli.Cluster) (paxos.ClusterID, error
 
 func (k *scheduleCmd) reportRetry(cmd *cobra.Command, err error, wait time.Duration) {
 	k.Report(cmd, nil, err)
-	if k.Format != "json" {
-		k.Note("the next try is in %v", wait.Round(time.Millisecond))
-	}
+	k.Inform("the next try is in %v", wait.Round(time.Millisecond))
 }
 
 func (k *scheduleCmd) printLine(s storedBackup) error {
-	if k.Format == "json" {
-		return k.PrintJSON(s, "")
-	}
-	_, err := fmt.Fprintf(k.Out, "%s  %d keys, revision %d, %s; %d removed\n",
+	return k.PrintLine(s, "%s  %d keys, revision %d, %s; %d removed",
 		human.Cell(s.File), s.Keys, s.Revision, human.Bytes(s.Bytes), len(s.Removed))
-	return err
 }

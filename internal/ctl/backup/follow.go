@@ -224,7 +224,7 @@ func (f *followCmd) note(format string, args ...any) {
 	f.printMu.Lock()
 	defer f.printMu.Unlock()
 	f.lastReport = ""
-	noteProgress(&f.Printer, format, args...)
+	f.Inform(format, args...)
 }
 
 // storedFile is a line of the follower's output.
@@ -242,11 +242,8 @@ func (f *followCmd) printStored(file *archive.File) {
 	f.printMu.Lock()
 	defer f.printMu.Unlock()
 	s := storedFile{f.place.Address(file.Name()), file.IsBase, file.Last, file.Time.UTC(), paxos.Number(file.Size)}
-	switch {
-	case f.Format == "json":
-		_ = f.PrintJSON(s, "")
-	case file.IsBase:
-		fmt.Fprintf(f.Out, "%s  a base of %s, %s\n", human.Cell(s.File), utcTime(s.Time), human.Bytes(s.Bytes))
+	if file.IsBase || f.IsJSON() {
+		_ = f.PrintLine(s, "%s  a base of %s, %s", human.Cell(s.File), utcTime(s.Time), human.Bytes(s.Bytes))
 	}
 	f.hasStored = true
 }

@@ -43,7 +43,7 @@ enough to detect a truncated backup; verify reads everything. Exit code 3: PLACE
 			return placeError(err)
 		}
 		if files, _ := archive.List(cmd.Context(), place); len(files) > 0 { // listing has just succeeded above
-			noteProgress(pr, "there is an archive too: see paxosctl backup show %s", human.Quote(args[0]))
+			pr.Inform("there is an archive too: see paxosctl backup show %s", human.Quote(args[0]))
 		}
 		list := make([]ListEntry, len(found))
 		for i, b := range found {

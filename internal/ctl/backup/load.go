@@ -176,7 +176,7 @@ func (b *loadedBackup) applyValuesFlag(pr *cli.Printer, values string) {
 	switch {
 	case !ok || view.OnDisk() || values == "memory" || values == "auto" && !isLarge(view):
 	case values == "auto" && view.Version() < paxos.PacksVersion:
-		noteProgress(pr, "each learner needs %s of memory for this backup of an earlier release, unless you add "+
+		pr.Inform("each learner needs %s of memory for this backup of an earlier release, unless you add "+
 			"--values disk", human.Bytes(paxos.Number(view.Sizes().StateBytes)))
 	default:
 		b.versionRaised = view.Version() < paxos.PacksVersion

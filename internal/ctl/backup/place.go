@@ -158,7 +158,7 @@ func (l *loader) selectCluster(ctx context.Context, a *openPlace) error {
 		wanted, why = l.runningCluster(ctx), ", which is running; --from-cluster takes another"
 	}
 	if _, has := ends[wanted]; has {
-		noteProgress(l.Printer, "%s: taking the files of the cluster %s%s", human.Cell(a.address), wanted, why)
+		l.Inform("%s: taking the files of the cluster %s%s", human.Cell(a.address), wanted, why)
 		a.selectedCluster, a.catalog = wanted, a.catalog.Of(wanted)
 		a.backups = slices.DeleteFunc(a.backups, func(b backups.Backup) bool { return b.Cluster != wanted })
 		return nil
@@ -212,7 +212,7 @@ func (l *loader) tryNewestBackup(ctx context.Context, a *openPlace, isStale func
 		} else if isStale != nil && isStale(b) {
 			break
 		}
-		noteProgress(l.Printer, "taking %s, of the cluster %s", human.Cell(address), b.Cluster)
+		l.Inform("taking %s, of the cluster %s", human.Cell(address), b.Cluster)
 		err := load(address)
 		if !isSourceFault(err) || !backups.IsFileSpecific(ctx, a.Place, err) {
 			return true, err
@@ -290,7 +290,7 @@ func (l *loader) openNewest(ctx context.Context, a *openPlace, needsBase bool) (
 	if end = last.span; err != nil {
 		return nil, end, err
 	} else if last.base != nil {
-		noteProgress(l.Printer, "the archive ends at %s, %v ago", utcAndLocalTime(end.Latest()),
+		l.Inform("the archive ends at %s, %v ago", utcAndLocalTime(end.Latest()),
 			time.Since(end.Latest()).Round(time.Second))
 	}
 	lastKnownSlot := newest.Files[len(newest.Files)-1].Last

@@ -125,7 +125,7 @@ interrupted, run it again.`,
 
 func (r *recoverCmd) recover(ctx context.Context) error {
 	for _, line := range slices.Concat(r.plan.Sources, []string{r.statePlan.Result()}, r.plan.Warnings) {
-		noteProgress(&r.Printer, "%s", line)
+		r.Inform("%s", line)
 	}
 	if why := r.whyOlder(); why != "" {
 		return errNeedsAllowOlder(exit.Conflict, "nothing was changed: "+why)

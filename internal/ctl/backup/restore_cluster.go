@@ -53,10 +53,10 @@ func (r *restoreCmd) createCluster(ctx context.Context, p *cli.Cluster) error {
 	out := RestoreResult{Cluster: plan.Cluster, Slot: state.Applied() - 1, Source: b.name,
 		SourceCluster: b.header.Cluster}
 	if !out.SourceCluster.IsZero() {
-		noteProgress(&r.Printer, "restoring %s, of the cluster %s", sourceName(b.name), out.SourceCluster)
+		r.Inform("restoring %s, of the cluster %s", sourceName(b.name), out.SourceCluster)
 	}
 	if out.Warning = b.revisionWarning(plan, state); out.Warning != "" {
-		noteProgress(&r.Printer, "%s", out.Warning)
+		r.Inform("%s", out.Warning)
 	}
 	if len(plan.Learners) > 0 {
 		if out.Learners, err = r.installState(ctx, p, plan, b, state); err != nil {
@@ -168,7 +168,7 @@ func (r *restoreCmd) installState(ctx context.Context, p *cli.Cluster, plan rest
 		case a = <-answers:
 			pending--
 		case <-slow:
-			noteProgress(&r.Printer, "the learners were given %s of about %s",
+			r.Inform("the learners were given %s of about %s",
 				human.Bytes(paxos.Number(written.Load())),
 				human.Bytes(paxos.Number(b.bytes)*paxos.Number(len(plan.Learners))))
 			continue
@@ -208,13 +208,6 @@ func (w byteCountingWriter) Write(b []byte) (int, error) {
 	n, err := w.Writer.Write(b)
 	w.sum.Add(int64(n))
 	return n, err
-}
-
-// noteProgress prints a note, unless the output is JSON.
-func noteProgress(pr *cli.Printer, format string, args ...any) {
-	if pr.Format != "json" {
-		pr.Note(format, args...)
-	}
 }
 
 // formCluster asks the acceptors to form the new cluster, with a log that begins at the first slot after state.

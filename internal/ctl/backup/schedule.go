@@ -120,8 +120,8 @@ func (k *scheduleCmd) run(cmd *cobra.Command) error {
 	}
 	defer k.place.Close()
 	k.lowerPriority()
-	if k.stale && k.keep > 0 && k.Format != "json" {
-		k.Note("--keep removes nothing with --stale: older backups may have newer data")
+	if k.stale && k.keep > 0 {
+		k.Inform("--keep removes nothing with --stale: older backups may have newer data")
 	}
 	if k.every > 0 {
 		return k.runPeriodically(cmd)

@@ -36,8 +36,8 @@ restore would refuse parts of etcd's snapshot. Of an archive, it reads all files
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
 		decode := func(r io.Reader, _ *stateCounter) (paxos.State, error) { return readState(r, packs.Drop) }
 		err := l.readBackup(cmd.Context(), args, l.verifyArchive, decode)
-		if err == nil && pr.Format != "json" && l.archiveIn(args[0]) == nil {
-			pr.Note("the backup is whole")
+		if err == nil && l.archiveIn(args[0]) == nil {
+			pr.Inform("the backup is whole")
 		}
 		return err
 	}

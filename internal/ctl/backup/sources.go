@@ -130,7 +130,7 @@ func (l *loader) openSources(ctx context.Context, args []string) (all []*salvage
 	}
 	checked := l.NewMeter("checked")
 	l.salvage = salvage.Files{Load: l.loadBase, Checked: checked.Add,
-		Warn: func(err error) { noteProgress(l.Printer, "%v", err) }}
+		Warn: func(err error) { l.Inform("%v", err) }}
 	for _, dir := range slices.DeleteFunc(slices.Clone(args), func(name string) bool { return !isDirectory(name) }) {
 		found, err := l.openDirectory(ctx, dir)
 		if a := l.places[dir]; a != nil && !a.selectedCluster.IsZero() {
@@ -277,10 +277,10 @@ func (l *loader) loadSources(ctx context.Context, args []string) (*loadedBackup,
 		return nil, err
 	}
 	for _, line := range plan.Sources() {
-		noteProgress(l.Printer, "%s", line)
+		l.Inform("%s", line)
 	}
 	if len(plan.Foreign) > 0 && l.fromCluster == "" {
-		noteProgress(l.Printer, "to take the sources of another cluster instead, name it with --from-cluster ID")
+		l.Inform("to take the sources of another cluster instead, name it with --from-cluster ID")
 	}
 	switch {
 	case plan.Last == 0:
@@ -309,9 +309,9 @@ func (l *loader) loadSources(ctx context.Context, args []string) (*loadedBackup,
 		if hasKeys {
 			end = fmt.Sprint("writes after revision ", view.Revision())
 		}
-		noteProgress(l.Printer, "%s; it lacks all %s", plan.Result(), end)
+		l.Inform("%s; it lacks all %s", plan.Result(), end)
 		for _, line := range plan.Warnings(time.Now()) {
-			noteProgress(l.Printer, "%s", line)
+			l.Inform("%s", line)
 		}
 	}
 	if plan.Base >= 0 && l.archiveIn(args[0]) == nil {

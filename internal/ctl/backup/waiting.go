@@ -22,7 +22,7 @@ func s3Flag(cmd *cobra.Command, pr *cli.Printer, s3 *backups.S3) {
 	s3.Dial = func(ctx context.Context, _, address string) (net.Conn, error) {
 		return pr.Network.Dial(ctx, address, dialTimeout)
 	}
-	s3.Waiting = (&waitReporter{every: time.Second, note: func(text string) { noteProgress(pr, "%s", text) }}).add
+	s3.Waiting = (&waitReporter{every: time.Second, note: func(text string) { pr.Inform("%s", text) }}).add
 	cmd.Flags().StringVar(&s3.Endpoint, "s3-endpoint", "",
 		"URL of the S3-compatible store ($AWS_ENDPOINT_URL; default: Amazon's)")
 }

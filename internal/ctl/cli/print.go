@@ -37,11 +37,34 @@ type Printer struct {
 	change      *changeRecord       // nil until the command has changed something
 }
 
+// IsJSON reports whether the output is for a program. Standard error then carries only failures and warnings. Most
+// commands leave that test to the methods below.
+func (pr *Printer) IsJSON() bool { return pr.Format == "json" || pr.Format == "ndjson" }
+
 // Print writes a result as JSON, or as the rows of table.
 func (pr *Printer) Print(v any, table func(row func(cells ...any))) error {
-	if pr.Format == "json" {
-		return pr.PrintJSON(v, "  ")
+	return pr.PrintWith(v, func() error { return pr.PrintTable(table) })
+}
+
+// PrintWith writes a result as JSON, or calls text, which writes it for people.
+func (pr *Printer) PrintWith(v any, text func() error) error {
+	if pr.IsJSON() {
+		return WriteJSON(pr.Out, v, "  ")
 	}
+	return text()
+}
+
+// PrintLine writes a result on one line: as JSON, or as the given text. It suits a stream of results.
+func (pr *Printer) PrintLine(v any, format string, args ...any) error {
+	if pr.IsJSON() {
+		return WriteJSON(pr.Out, v, "")
+	}
+	_, err := fmt.Fprintf(pr.Out, format+"\n", args...)
+	return err
+}
+
+// PrintTable writes the rows of table in columns.
+func (pr *Printer) PrintTable(table func(row func(cells ...any))) error {
 	out := bufio.NewWriter(pr.Out) // tabwriter writes each cell and each gap by itself
 	w := tabwriter.NewWriter(out, 0, 0, 2, ' ', 0)
 	var line []byte
@@ -55,8 +78,6 @@ func (pr *Printer) Print(v any, table func(row func(cells ...any))) error {
 	})
 	return cmp.Or(w.Flush(), out.Flush())
 }
-
-func (pr *Printer) PrintJSON(v any, indent string) error { return WriteJSON(pr.Out, v, indent) }
 
 // WriteJSON writes v with keys as REST shows them, and without HTML escapes.
 func WriteJSON(to io.Writer, v any, indent string) error {
@@ -80,6 +101,13 @@ func WriteJSON(to io.Writer, v any, indent string) error {
 func (pr *Printer) Note(format string, args ...any) {
 	pr.CancelSlowWarning()
 	pr.Warn(format, args...)
+}
+
+// Inform is Note for a remark that only people need. With JSON it writes nothing.
+func (pr *Printer) Inform(format string, args ...any) {
+	if !pr.IsJSON() {
+		pr.Note(format, args...)
+	}
 }
 
 // Warn writes a line to standard error. Unlike Note, it does not cancel WarnIfSlow.
@@ -192,8 +220,8 @@ const SlowAfter = 2 * time.Second
 
 // WarnIfSlow prints a note after SlowAfter, unless an answer arrives or stop is called first.
 func (pr *Printer) WarnIfSlow() (stop func()) {
-	if pr.Format == "json" || pr.Format == "ndjson" {
-		return func() {} // in JSON, stderr is only for failures
+	if pr.IsJSON() {
+		return func() {}
 	}
 	answered, finished := make(chan struct{}), make(chan struct{})
 	pr.stopWarning = sync.OnceFunc(func() { close(answered); <-finished })

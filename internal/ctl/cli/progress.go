@@ -25,7 +25,7 @@ const (
 func (pr *Printer) StartProgress(verb string, total int) *Progress {
 	bar := pb.New(total).SetWriter(pr.Err).SetWidth(progressColumns).Set("verb", verb)
 	switch {
-	case pr.Format == "json":
+	case pr.IsJSON():
 		return bar
 	case IsTerminal(pr.Err):
 		bar.SetTemplate(progressLine).Set(pb.CleanOnFinish, true)

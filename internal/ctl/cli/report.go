@@ -64,7 +64,7 @@ func (env *Env) Report(cmd *cobra.Command, args []string, err error) {
 // wantsJSON reports whether JSON was requested, even if the command line could not be parsed.
 func (env *Env) wantsJSON(args []string) bool {
 	if env.Started {
-		return env.Format == "json" || env.Format == "ndjson"
+		return env.IsJSON()
 	}
 	if dash := slices.Index(args, "--"); dash >= 0 {
 		args = args[:dash]

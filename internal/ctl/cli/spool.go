@@ -62,8 +62,8 @@ func (s *Spool) open() bool {
 	if err == nil {
 		s.file, s.values = file, &packs.Loose{File: file}
 	}
-	if s.noFile = err != nil; s.noFile && s.Printer.Format != "json" {
-		s.Printer.Note("all values stay in memory, unless you set TMPDIR to a writable directory: %v", err)
+	if s.noFile = err != nil; s.noFile {
+		s.Printer.Inform("all values stay in memory, unless you set TMPDIR to a writable directory: %v", err)
 	}
 	return !s.noFile
 }
@@ -111,9 +111,9 @@ func (pr *Printer) NewMeter(label string) *Meter {
 
 // Add counts n bytes.
 func (m *Meter) Add(n int) {
-	if m.Bytes += int64(n); time.Since(m.lastPrinted) >= SlowAfter && m.printer.Format != "json" {
+	if m.Bytes += int64(n); time.Since(m.lastPrinted) >= SlowAfter {
 		m.lastPrinted = time.Now()
-		m.printer.Note("%s %s", human.Bytes(paxos.Number(m.Bytes)), m.label)
+		m.printer.Inform("%s %s", human.Bytes(paxos.Number(m.Bytes)), m.label)
 	}
 }
 

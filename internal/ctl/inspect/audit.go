@@ -108,7 +108,7 @@ func (d *auditCmd) auditCluster(ctx context.Context, p *cli.Cluster) error {
 		}
 	}
 	result := s.result()
-	if err := d.printAudit(result); err != nil {
+	if err := d.PrintWith(result, func() error { return d.printAudit(result) }); err != nil {
 		return err
 	}
 	return d.verdict(result)
@@ -146,10 +146,7 @@ func errObjections(n int) error {
 }
 
 func (d *auditCmd) printAudit(r AuditResult) error {
-	if d.Format == "json" {
-		return d.PrintJSON(r, "  ")
-	}
-	err := d.Print(r, func(row func(...any)) {
+	err := d.PrintTable(func(row func(...any)) {
 		row("NODE", "STATE", "PROMISED", "FROM SLOT", "BELOW SLOT", "EVENTS")
 		for _, n := range r.Nodes {
 			state, promise := "silent", ""

@@ -40,11 +40,10 @@ func (d *auditCmd) auditTraces() error {
 	for _, u := range traces.Unseen() {
 		r.Unseen = append(r.Unseen, describeMissingTrace(u))
 	}
-	if d.Format == "json" {
-		err = d.PrintJSON(r, "  ")
-	} else {
+	err = d.PrintWith(r, func() error {
 		d.printTraces(r)
-	}
+		return nil
+	})
 	switch {
 	case err != nil:
 		return err

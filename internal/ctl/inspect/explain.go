@@ -48,7 +48,7 @@ tell, or Kubernetes' API server is unreachable. Exit code 2: that server denies 
 			e.Remedies[i].Command = env.AddClusterFlags(r.Command)
 		}
 		asksCanStop := cmd.Flags().Changed("can-stop")
-		if asksCanStop && env.Format != "json" {
+		if asksCanStop && !env.IsJSON() {
 			return answerCanStop(env, e, *canStop)
 		}
 		if e.NeedsUsage() {

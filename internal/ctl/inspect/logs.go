@@ -199,8 +199,8 @@ func compareEvents(a, b client.Event) int {
 }
 
 func (l *logsCmd) write(e client.Event, value string) error {
-	if l.Format == "json" {
-		return l.PrintJSON(struct {
+	if l.IsJSON() {
+		return cli.WriteJSON(l.Out, struct {
 			client.Event
 			Value string `json:"value,omitempty"`
 		}{e, value}, "")

@@ -65,7 +65,7 @@ data, and leaves it untouched. paxosctl status shows each node's release.`,
 				row("cluster version " + describeVersion(v))
 			}
 		})
-		if err != nil && !clusterNamed && env.Format != "json" {
+		if err != nil && !clusterNamed && !env.IsJSON() {
 			env.Warn("no cluster has answered; name yours with --endpoints, --data or --context")
 		}
 		if printErr != nil || !clusterNamed {

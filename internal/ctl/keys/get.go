@@ -86,14 +86,10 @@ learner has.`,
 }
 
 func (g *getCmd) printCount(k client.Keys, err error) error {
-	switch g.WarnIfNotCaughtUp(k.Freshness); {
-	case err != nil:
+	if g.WarnIfNotCaughtUp(k.Freshness); err != nil {
 		return err
-	case g.Format == "json" || g.Format == "ndjson":
-		return g.PrintJSON(k, "")
 	}
-	_, err = fmt.Fprintln(g.Out, k.Count)
-	return err
+	return g.PrintLine(k, "%d", k.Count)
 }
 
 func (g *getCmd) printOne(key string) func(client.Got, error) error {
@@ -107,7 +103,7 @@ func (g *getCmd) printOne(key string) func(client.Got, error) error {
 		case g.Format == "value":
 			return g.printValue(got.Text())
 		case g.Format == "ndjson":
-			return g.PrintJSON(got, "")
+			return cli.WriteJSON(g.Out, got, "")
 		}
 		return g.Print(got, func(row func(...any)) { g.rows(row, []client.KV{got.KV}) })
 	}

@@ -162,14 +162,12 @@ func printLeaders(ctx context.Context, env *cli.Env, e client.Election) error {
 			return nil // Ctrl-C and --timeout are the normal ways to stop observing
 		case err != nil:
 			return err
-		case env.Format == "json":
-			err = env.PrintJSON(p, "")
 		case env.Format == "value":
-			_, err = fmt.Fprintln(env.Out, env.Escape(p.Value))
+			err = env.PrintLine(p, "%s", env.Escape(p.Value))
 		case !p.Held:
-			_, err = fmt.Fprintln(env.Out, "-         nobody leads")
+			err = env.PrintLine(p, "-         nobody leads")
 		default:
-			_, err = fmt.Fprintf(env.Out, "%-8d  %s\n", p.Token, human.Cell(p.Value))
+			err = env.PrintLine(p, "%-8d  %s", p.Token, human.Cell(p.Value))
 		}
 		if err != nil {
 			return err

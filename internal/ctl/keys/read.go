@@ -129,7 +129,7 @@ func printPage(env *cli.Env, page client.Page, err error) error {
 
 // printAll prints the values page by page, because all of them may not fit in memory.
 func printAll(env *cli.Env, read func(client.Cursor, int) (client.Page, error), from client.Cursor) error {
-	asJSON := env.Format == "json"
+	asJSON := env.IsJSON()
 	line := func(v client.Value) error {
 		_, err := fmt.Fprintf(env.Out, "%-8d  %-8d  %s\n", v.Slot, v.Position, human.Cell(v.Value))
 		return err

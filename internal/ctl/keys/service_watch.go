@@ -96,11 +96,7 @@ func (w *serviceWatcher) showChanges(ctx context.Context) error {
 }
 
 func (w *serviceWatcher) show(i client.Instance) error {
-	if w.Format == "json" {
-		return w.PrintJSON(i, "")
-	}
 	line := fmt.Sprintf("%-8s  %s  %s  %s  %s", human.Cell(i.Status), human.Cell(i.Name), human.Cell(i.ID),
 		human.Cell(endpointOf(i)), human.OptionalCell(unhealthyReason(i)))
-	_, err := fmt.Fprintln(w.Out, strings.TrimSpace(line))
-	return err
+	return w.PrintLine(i, "%s", strings.TrimSpace(line))
 }

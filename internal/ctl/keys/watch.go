@@ -216,8 +216,8 @@ func (w *watcher) follow(ctx context.Context, p *cli.Cluster, span client.KeySpa
 		if err := w.noteInitialKeys(changes, len(program) > 0); err != nil {
 			return err
 		}
-		if w.Format == "json" && len(program) == 0 {
-			if err := w.PrintJSON(changes, ""); err != nil {
+		if w.IsJSON() && len(program) == 0 {
+			if err := cli.WriteJSON(w.Out, changes, ""); err != nil {
 				return err
 			}
 		}
@@ -289,7 +289,7 @@ func (w *watcher) handleEvent(ctx context.Context, changes client.Changes, e cli
 			environment = append(environment, "PAXOS_WATCH_PRESENT=1")
 		}
 		return runProgram(ctx, w.Env, program, strings.NewReader(e.Text()), environment...)
-	case w.Format == "json":
+	case w.IsJSON():
 	case w.Format == "value":
 		_, err = fmt.Fprintln(w.Out, w.Escape(e.Text()))
 	case e.Type == "put":

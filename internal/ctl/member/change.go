@@ -185,10 +185,8 @@ func (c *memberChange) run(ctx context.Context, want client.MemberChange) error 
 			"needed",
 			first.Number, membership.Describe(&first.Set))
 	}
-	if c.Format == "json" {
-		return c.PrintJSON(map[string]any{"configuration": c.Current.Configuration, "steps": c.steps}, "  ")
-	}
-	return nil
+	result := map[string]any{"configuration": c.Current.Configuration, "steps": c.steps}
+	return c.PrintWith(result, func() error { return nil }) // people have seen each step
 }
 
 // retireAll takes the proposers in c.Retire out of elections, unless no candidate would remain.
@@ -220,7 +218,7 @@ func (c *memberChange) retireAll(ctx context.Context) error {
 }
 
 func (c *memberChange) printf(format string, args ...any) {
-	if c.Format != "json" {
+	if !c.IsJSON() {
 		fmt.Fprintf(c.Out, format+"\n", args...)
 	}
 }

@@ -134,7 +134,7 @@ func (t *terminal) newStage(ctx context.Context, p *cli.Cluster) *scene.Stage {
 
 // startReadingInput begins to read lines, if standard input is a terminal.
 func (t *terminal) startReadingInput() {
-	if in, ok := t.In.(*os.File); ok && term.IsTerminal(int(in.Fd())) && t.Format != "json" {
+	if in, ok := t.In.(*os.File); ok && term.IsTerminal(int(in.Fd())) && !t.IsJSON() {
 		t.lines = make(chan string)
 		go func() {
 			defer close(t.lines)
@@ -160,8 +160,8 @@ func (t *terminal) prompt(ctx context.Context, question scene.Text) (string, err
 }
 
 func (t *terminal) show(ctx context.Context, step scene.Step) error {
-	if t.Format == "json" {
-		return t.PrintJSON(step, "")
+	if t.IsJSON() {
+		return cli.WriteJSON(t.Out, step, "")
 	}
 	if step.Kind != scene.Failed { // a failure is printed as the command's error
 		fmt.Fprintf(t.Out, "\n%s\n", wrap(fmt.Sprintf("(%d/%d) %s", step.Number, step.Of, t.translate(step.Text))))

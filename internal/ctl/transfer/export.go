@@ -119,8 +119,8 @@ func (f *exportCmd) run(ctx context.Context, p *cli.Cluster, path string, format
 	result := &exportResult{File: path, Format: format}
 	if path == "-" {
 		err := f.write(ctx, p, result, f.Out, consistency)
-		if err == nil && f.Format != "json" { // standard output already holds the keys
-			f.Note("%s as of revision %d in %.1fs, %.0f/s", human.Count(result.Keys, "key"), result.Revision,
+		if err == nil { // standard output already holds the keys
+			f.Inform("%s as of revision %d in %.1fs, %.0f/s", human.Count(result.Keys, "key"), result.Revision,
 				result.Seconds, result.Rate)
 		}
 		return err

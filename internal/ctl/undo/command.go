@@ -147,7 +147,7 @@ func (u *undoRun) undo(ctx context.Context) error {
 	} else if err != nil {
 		return err
 	}
-	u.note("%s", r.heading())
+	u.Inform("%s", r.heading())
 	if err := p.writeAll(ctx); err != nil {
 		return err
 	}
@@ -202,12 +202,5 @@ func (u *undoRun) supplyAndCompare(ctx context.Context) (p *plan, err error) {
 		if p, err = u.compare(ctx); err != nil || p.lost == 0 {
 			return p, err
 		}
-	}
-}
-
-// note writes a note, unless the output is JSON.
-func (c *Command) note(format string, args ...any) {
-	if c.Format != "json" {
-		c.Note(format, args...)
 	}
 }

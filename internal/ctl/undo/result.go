@@ -96,7 +96,7 @@ func (p *plan) newResult() *result {
 	}
 	r.leaveOut(p.unblockedCount, whyUnblocked)
 	if r.Repaired > 0 {
-		p.note("handed the lost values of %s to the learners", human.Count(r.Repaired, "key"))
+		p.Inform("handed the lost values of %s to the learners", human.Count(r.Repaired, "key"))
 	}
 	return r
 }
@@ -171,7 +171,7 @@ func (r *result) listRows(row func(...any), liveTitle string) {
 // keys that are not equal.
 func (p *plan) printPlan(r *result) error {
 	if p.dryRun && p.raisesRevision() {
-		p.note("the import would raise the revision above etcd's, and end the watches of %q", p.source.File.Prefixes)
+		p.Inform("the import would raise the revision above etcd's, and end the watches of %q", p.source.File.Prefixes)
 	}
 	r.fillList(p, func(s keyState) bool { return s == different || s != equal && p.dryRun && p.source.File == nil })
 	defer p.noteOmissions(r)
@@ -192,7 +192,7 @@ func (p *plan) printPlan(r *result) error {
 func (p *plan) report(r *result) error {
 	p.RecordChange("%s of %s are written", human.Count(r.Written, "key"), r.Source)
 	if r.Registrations > 0 {
-		p.note("restored %s in the catalog of services", human.Count(r.Registrations, "registration"))
+		p.Inform("restored %s in the catalog of services", human.Count(r.Registrations, "registration"))
 	}
 	r.fillList(p, func(s keyState) bool { return s == changedSince })
 	r.Millis = paxos.Number(max(time.Since(p.startTime).Milliseconds(), 1))
@@ -213,7 +213,7 @@ func (p *plan) report(r *result) error {
 // Call it after the table, so that a user sees these lines last.
 func (p *plan) noteOmissions(r *result) {
 	for _, doubt := range r.Unchecked {
-		p.note("not checked: %s", doubt)
+		p.Inform("not checked: %s", doubt)
 	}
 	state := p.source.State
 	for _, flag := range p.unmatchedFlags(state) {

@@ -98,7 +98,7 @@ func (p *plan) raiseRevision(ctx context.Context) error {
 		return p.cluster.RaiseRevision(ctx, request)
 	})
 	if err == nil {
-		p.note("the store's revision is now %d, above etcd's %d; watches of %q must read again", raised.Revision,
+		p.Inform("the store's revision is now %d, above etcd's %d; watches of %q must read again", raised.Revision,
 			f.EtcdRevision, f.Prefixes)
 	}
 	return err
