@@ -49,8 +49,6 @@ type revisionKind string
 const (
 	shortRevisions revisionKind = "short" // at most 14 digits; see kv.View.Successor
 	longRevisions  revisionKind = "long"  // the Unix time in microseconds; see kv.View.LongSuccessor
-	// earlierRevisions are long revisions, in a restore that was begun by a release before 5.
-	earlierRevisions revisionKind = ""
 )
 
 // restoredID returns the id of a restored cluster. It is derived from the backup's digest and the time of the restore,
@@ -61,7 +59,7 @@ func restoredID(at uint64, backup paxos.Digest, revisions revisionKind) paxos.Cl
 
 // revisionsOf reports whether a cluster was restored from a backup, and with which revisions.
 func revisionsOf(id paxos.ClusterID, backup paxos.Digest) (revisionKind, bool) {
-	for _, revisions := range []revisionKind{shortRevisions, longRevisions, earlierRevisions} {
+	for _, revisions := range []revisionKind{shortRevisions, longRevisions} {
 		if expected := restoredID(id.RestoredAt(), backup, revisions); id == expected || id == expected.Closed() {
 			return revisions, true
 		}

@@ -7,6 +7,7 @@ import (
 	"paxos/client"
 	"paxos/internal/base/exit"
 	"paxos/internal/cluster/diagnose"
+	"paxos/internal/ctl/cli"
 	"paxos/paxos"
 )
 
@@ -135,11 +136,20 @@ func TestRestoredClusterIDIdentifiesItsBackup(t *testing.T) {
 
 // If a resumed restore changed the kind of revisions, two learners of one cluster would get different states.
 func TestRestoreResumesWithItsOriginalRevisions(t *testing.T) {
-	for _, original := range []revisionKind{shortRevisions, longRevisions, earlierRevisions} {
+	for _, original := range []revisionKind{shortRevisions, longRevisions} {
 		nodes := blankNodes()
 		nodes[0].Health.Cluster = restoredID(5, backupDigest, original)
 		if plan, err := planRestore(nodes, backupDigest, shortRevisions); err != nil || plan.Revisions != original {
 			t.Errorf("%q is resumed as %q: %v", original, plan.Revisions, err)
 		}
+	}
+}
+
+// Releases before 5 hashed no kind of revisions into the id, and may have computed another first state.
+func TestRestoreOfAnEarlierReleaseIsNotResumed(t *testing.T) {
+	nodes := blankNodes()
+	nodes[0].Health.Cluster = paxos.RestoredID(5, backupDigest, "")
+	if _, err := planRestore(nodes, backupDigest, shortRevisions); cli.ExitCode(err) != exit.Conflict {
+		t.Errorf("got %v, want a conflict", err)
 	}
 }

@@ -127,14 +127,9 @@ func (r *restoreCmd) newPlan(nodes []diagnose.NodeStatus) (restorePlan, error) {
 		wanted = longRevisions
 	}
 	plan, err := planRestore(nodes, r.backup.digest, wanted)
-	switch {
-	case err != nil:
-	case r.longRevisions && plan.Revisions == shortRevisions:
+	if err == nil && r.longRevisions && plan.Revisions == shortRevisions {
 		err = exit.Errorf(exit.Conflict, existingClusterHint,
 			"the restore of cluster %s began without --long-revisions", plan.Cluster)
-	case plan.Revisions == earlierRevisions && r.backup.etcd != nil && len(plan.Learners) > 0:
-		err = exit.Errorf(exit.Conflict, "nothing was changed; repeat the command with the paxosctl of that release",
-			"an earlier release began the restore of cluster %s, and reads etcd's files differently", plan.Cluster)
 	}
 	return plan, err
 }
