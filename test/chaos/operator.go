@@ -184,7 +184,7 @@ func (o *operator) await(ctx context.Context, what string, ok func(*client.Membe
 	err := harness.Until(ctx, stepLimit, what, func() bool {
 		requestCtx, cancel := context.WithTimeout(ctx, 700*time.Millisecond) // a survey takes 500ms at most
 		defer cancel()
-		m, err := o.client.Membership(requestCtx, o.learnerURL())
+		m, err := client.NodeClientOf(o.client).Membership(requestCtx, o.learnerURL())
 		if err != nil {
 			return false
 		}
@@ -228,7 +228,8 @@ func (o *operator) propose(ctx context.Context, change client.MemberChange) erro
 		defer cancel()
 		change.Base = m.Configuration.At
 		var answer client.Membership
-		switch answer, last = o.client.ChangeMembers(requestCtx, o.learnerURL(), change); {
+		answer, last = client.NodeClientOf(o.client).ChangeMembers(requestCtx, o.learnerURL(), change)
+		switch {
 		case errors.Is(last, client.ErrBadRequest) || errors.Is(last, client.ErrDenied):
 			o.c.report.Errorf("%+v: %v", change, last)
 		case last == nil && !o.isResultOf(answer.Configuration, &change):
