@@ -75,7 +75,7 @@ func isRestoredFrom(id paxos.ClusterID, backup paxos.Digest) bool {
 // planRestore plans a restore of the backup with this digest. The nodes must be blank, or partly restored from the same
 // backup. A partial restore keeps the kind of revisions with which it began, and wanted is ignored.
 //
-// All acceptors must answer, and so must enough learners to hold the state. The learners are not counted if an acceptor
+// All acceptors must answer, and so must enough learners to hold the state. One learner is enough if an acceptor
 // has joined already and no answering learner lacks the state.
 func planRestore(nodes []diagnose.NodeStatus, backup paxos.Digest, wanted revisionKind) (plan restorePlan, err error) {
 	if err := plan.findExistingCluster(nodes, backup); err != nil {
@@ -120,7 +120,7 @@ func planRestore(nodes []diagnose.NodeStatus, backup paxos.Digest, wanted revisi
 		plan.Held = answering - len(plan.Learners)
 	}
 	if answering := len(plan.Learners) + plan.Held; answering < max(1, plan.Needed) &&
-		(!plan.AcceptorJoined || len(plan.Learners) > 0) {
+		(!plan.AcceptorJoined || len(plan.Learners) > 0 || plan.Held == 0) {
 		hint := "nothing was changed; start all nodes with their current data directories"
 		if plan.AcceptorJoined {
 			hint = "nothing was changed; start the silent nodes with their current data directories"

@@ -7,7 +7,6 @@ import (
 	"paxos/client"
 	"paxos/internal/base/exit"
 	"paxos/internal/cluster/diagnose"
-	"paxos/internal/ctl/cli"
 	"paxos/paxos"
 )
 
@@ -126,6 +125,18 @@ func TestRestoreChecksThatNodesCanFormTheCluster(t *testing.T) {
 	}
 }
 
+func TestRestoreIsNotResumedBeforeALearnerAnswers(t *testing.T) {
+	nodes := blankNodes()
+	for i := range nodes {
+		if inCluster(thisRestore)(&nodes[i]); nodes[i].Role == paxos.LearnerRole {
+			makeSilent(&nodes[i])
+		}
+	}
+	if _, err := planRestore(nodes, backupDigest, shortRevisions); exitCodeOf(err) != exit.Unavailable {
+		t.Errorf("got %v, want exit code %d", err, exit.Unavailable)
+	}
+}
+
 func TestRestoredClusterIDIdentifiesItsBackup(t *testing.T) {
 	one, another := restoredID(1, backupDigest, shortRevisions), restoredID(2, backupDigest, shortRevisions)
 	if one == another || !isRestoredFrom(one, backupDigest) || isRestoredFrom(one, paxos.Digest{2}) ||
@@ -149,7 +160,7 @@ func TestRestoreResumesWithItsOriginalRevisions(t *testing.T) {
 func TestRestoreOfAnEarlierReleaseIsNotResumed(t *testing.T) {
 	nodes := blankNodes()
 	nodes[0].Health.Cluster = paxos.RestoredID(5, backupDigest, "")
-	if _, err := planRestore(nodes, backupDigest, shortRevisions); cli.ExitCode(err) != exit.Conflict {
+	if _, err := planRestore(nodes, backupDigest, shortRevisions); exitCodeOf(err) != exit.Conflict {
 		t.Errorf("got %v, want a conflict", err)
 	}
 }
