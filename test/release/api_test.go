@@ -37,7 +37,9 @@ var valueMethod = regexp.MustCompile(`^(String|Error|IsZero|(Unm|M)arshal(Text|J
 var withdrawnNames = regexp.MustCompile(`^client (method \(\*Client\) (Begin|BindNodes|ChangeMembers|Chosen|` +
 	`ClusterVersion|Events|Follow|ForceInitialise|Health|Hold|Initialise|Install|InstallRecovered|LeaderAmong|` +
 	`LeaderOf|LeftState|Losses|LowerTLS|Membership|PatientSnapshot|RaiseVersion|ReadLog|Recover|ReportArchive|Retire|` +
-	`SlowRequests|Snapshot|SupplyValue|Voted)|type (Events|Initialised|Log|Snapshot)|method \(\*Snapshot\) \w+)\b`)
+	`SlowRequests|Snapshot|SupplyValue|Voted)|type (Events|Initialised|Log|Snapshot)|method \(\*Snapshot\) \w+)\b|` +
+	// Only those methods exposed these types.
+	`^(client/api \w+ \(?\*?(Losses)|paxos \w+ \(?\*?(Begin|Stamp|Voted))\b`)
 
 // TestGoClientKeepsTheLastReleasesAPI checks that each name in the public packages has kept its type, and each field
 // its tag. It also checks the fields and the valueMethods of exposed types: types of non-public packages that appear in
