@@ -16,6 +16,7 @@ import (
 	"testing"
 	"time"
 
+	"paxos/internal/base/exit"
 	"paxos/internal/ctl/backup"
 	"paxos/internal/disk/archive"
 	"paxos/internal/disk/backups"
@@ -65,9 +66,15 @@ func (c *driver) clusterID() paxos.ClusterID {
 	return h.Cluster
 }
 
+// showArchive runs backup show, which must fail exactly if the archive can restore nothing.
 func (c *driver) showArchive(location string) (summary backup.ArchiveSummary) {
 	c.t.Helper()
-	c.must(json.Unmarshal([]byte(c.mustCtl("backup show -o json "+location)), &summary))
+	got := c.cluster.Paxosctl(strings.Fields("backup show -o json " + location)...)
+	err := json.Unmarshal([]byte(got.Out), &summary)
+	restores := slices.ContainsFunc(summary.Periods, func(p backup.ArchivePeriod) bool { return !p.Gap })
+	if err != nil || restores != (got.Code == exit.OK) {
+		c.t.Fatalf("%v: %v", err, got)
+	}
 	return summary
 }
 
