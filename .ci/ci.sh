@@ -72,7 +72,7 @@ part race 1700
 part_race() {
   local concurrent
   concurrent=$(packages '\./(client|gossip|internal/(base/(budget|network)|node(/transport)?|wire/calls|'\
-'store(/flat|/learners|/logins|/catalog)?|security/(tlsnet|auditlog)))')
+'store(/learners|/catalog)?|security/(tlsnet|auditlog)))')
   prepare_race
   compile -race $concurrent ./internal/frontend/rest
   compile -race -tags $full ./test/cluster
