@@ -11,7 +11,6 @@ import (
 	"time"
 
 	"paxos/client"
-	"paxos/internal/ctl/transfer"
 	"paxos/internal/kv"
 	"paxos/paxos"
 	"paxos/test/support/testutil"
@@ -61,7 +60,7 @@ func TestBinaryKeysAndAnnotationsSurviveExportAndRestore(t *testing.T) {
 		client.ThenPut(kv.Lasting.Key("a/gone"), "old")}}
 	_, err = c.Txn(ctx, txn)
 	testutil.Must(t, err)
-	for i := range 2 * transfer.BlockKeys { // filler, so that the annotations and the last key are in different blocks
+	for i := range 512 { // filler, so that an import needs several transactions
 		all[fmt.Sprint("m", i)] = ""
 	}
 	txn.Then = nil
