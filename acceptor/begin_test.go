@@ -106,7 +106,7 @@ func TestFormingAcceptorRepliesOnlyOnceItHasAFloor(t *testing.T) {
 		t.Errorf("unexpected reply %+v", m)
 	}
 	first := withoutFloor
-	first.Shared, first.Store, first.Stores = "a1", 11, []paxos.StoreOf{{Acceptor: "a1", Store: 11}}
+	first.Node, first.Store, first.Stores = "a1", 11, []paxos.StoreOf{{Acceptor: "a1", Store: 11}}
 	a = acceptor.New(configOf("a1"), first)
 	if out := a.Tick(); len(out.Send) > 0 {
 		t.Errorf("the first acceptor has no floor, but sent %+v", out.Send)
