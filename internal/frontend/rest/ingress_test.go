@@ -22,15 +22,23 @@ const ingressFile = "../../../k8s/components/ingress/ingress.yaml"
 func TestIngressHasTheRoutesOfUsers(t *testing.T) {
 	t.Parallel()
 	types := map[string]string{"/health": "Exact", "/openapi.yaml": "Exact"}
+	var internal []string
 	for _, r := range startNode(t, newAddressBook(), "client1").routes {
 		first, _, hasMore := strings.Cut(r.Path[1:], "/")
 		if first == "ui" || !slices.Contains([]routes.Class{routes.Login, routes.User, routes.Admin}, r.Class) {
+			internal = append(internal, r.Path)
 			continue
 		}
 		if hasMore {
 			types["/"+first] = "Prefix"
 		} else if types[r.Path] == "" {
 			types[r.Path] = "Exact"
+		}
+	}
+	for _, path := range internal {
+		first, _, _ := strings.Cut(path[1:], "/")
+		if types["/"+first] == "Prefix" || types[path] != "" && path != "/health" && path != "/openapi.yaml" {
+			t.Errorf("%s is not for users, but the Ingress would route it", path)
 		}
 	}
 	got, err := os.ReadFile(ingressFile)

@@ -38,8 +38,8 @@ var (
 	projectVariable = regexp.MustCompile(`(?i)^\W*(?:export\s+)?PAXOS(?:CTL)?[_.-]+(.*)$`)
 	// tlsWords and gossipKeyWords match the rest of an unknown name that asks for encryption. They must stay narrow: an
 	// older release has to start beside the variables of a newer one.
-	tlsWords       = regexp.MustCompile(`TLS|TSL|SSL|CERT|HTTPS|(^|_)CA(_|FILE|$)|^KEY(_?FILE)?$`)
-	gossipKeyWords = regexp.MustCompile(`GOSSIP_?KEY|KEY_?FILE`)
+	tlsWords       = regexp.MustCompile(`TLS|TSL|SSL|CERT|HTTPS|(^|_)CA(_|FILE|$)|^KEY(_?FILE)?$|^T\w\w?_(KEY|REQUIRE)`)
+	gossipKeyWords = regexp.MustCompile(`GOS.*KEY|^KEY_?FILE$`)
 )
 
 // UnknownVariable is a variable that looks like a setting, but that no program of this project reads.
