@@ -33,7 +33,7 @@ type jsonReader struct {
 	lastLine         int  // the line of the last object
 	asText           bool // the caller asked for JSONLines
 	// isExport is set if a line has the field "first" or "last", or ends with a space. With that space, releases 3 to
-	// 6 marked an export whose values look like base64.
+	// 7 marked an export whose values look like base64.
 	isExport bool
 	// openExports is the number of lines with the field "first", minus the number with "last". It is a count because
 	// users may concatenate or sort exports.

@@ -49,6 +49,8 @@ func NewReader(in io.Reader, format Format) (*Reader, error) {
 		r.format = detectFormat(body)
 	}
 	if r.format != CSV {
+		head, _ := body.Peek(peekSize)
+		r.detector.allowsPadding = bytes.HasPrefix(head, plainForms[0][0])
 		r.entries = newJSONReader(body, format)
 		return r, nil
 	}
