@@ -79,7 +79,7 @@ func (a authority) serve(name string, auth tls.ClientAuthType, handler http.Hand
 	}
 	server := httptest.NewUnstartedServer(handler)
 	server.Config.ErrorLog = log.New(io.Discard, "", 0)
-	server.Listener = tls.NewListener(server.Listener, &tls.Config{ClientAuth: auth, ClientCAs: pool,
+	server.Listener = tls.NewListener(drainingListener{server.Listener}, &tls.Config{ClientAuth: auth, ClientCAs: pool,
 		GetCertificate: func(*tls.ClientHelloInfo) (*tls.Certificate, error) {
 			own, err := tls.LoadX509KeyPair(a.Certificate(name), a.Key(name))
 			return &own, err
@@ -87,6 +87,25 @@ func (a authority) serve(name string, auth tls.ClientAuthType, handler http.Hand
 	server.Start()
 	a.t.Cleanup(server.Close)
 	return server.Listener.Addr().String()
+}
+
+// drainingListener closes connections as a node does after a refused handshake. Closing one with unread bytes would
+// reset it, and the caller could lose the alert that says why it was refused.
+type drainingListener struct{ net.Listener }
+
+func (l drainingListener) Accept() (net.Conn, error) {
+	c, err := l.Listener.Accept()
+	return drainingConn{c}, err
+}
+
+type drainingConn struct{ net.Conn }
+
+func (c drainingConn) Close() error {
+	go func() {
+		_, _ = io.Copy(io.Discard, c.Conn) // until the caller has closed its end
+		_ = c.Conn.Close()
+	}()
+	return c.Conn.(*net.TCPConn).CloseWrite()
 }
 
 func answerHealth(w http.ResponseWriter, _ *http.Request) {
