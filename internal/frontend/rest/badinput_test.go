@@ -175,7 +175,8 @@ func TestBodiesOverTheLimitAreRefused(t *testing.T) {
 		{w.client, "/gossip", httpio.SmallRequestBytes + 1, "the body is larger than 65536 bytes"},
 		{w.acceptor, "/gossip", httpio.SmallRequestBytes + 1, "the body is larger than 65536 bytes"},
 	} {
-		r, b := c.n.call(t, http.MethodPost, c.path, bytes.Repeat([]byte(" "), c.size))
+		// The node refuses by the length. A body that is sent all the same could reset the connection.
+		r, b := c.n.call(t, http.MethodPost, c.path, bytes.Repeat([]byte(" "), c.size), "Expect", "100-continue")
 		wantProblem(t, c.path, r, b, http.StatusRequestEntityTooLarge, c.wantText)
 	}
 	r, b := w.client.call(t, http.MethodPost, "/send", []byte(`{"value":"`+strings.Repeat("x", 1<<20+1)+`"}`))

@@ -299,7 +299,8 @@ func (w *testCluster) all() []*testNode {
 	return []*testNode{w.acceptor, w.proposer, w.learner, w.client}
 }
 
-var httpClient = &http.Client{Transport: &http.Transport{DisableKeepAlives: true}, Timeout: testTimeout}
+var httpClient = &http.Client{Timeout: testTimeout,
+	Transport: &http.Transport{DisableKeepAlives: true, ExpectContinueTimeout: testTimeout}}
 
 // call sends a request. headers alternates between names and values.
 func (n *testNode) call(t testing.TB, method, path string, body []byte, headers ...string) (*http.Response, []byte) {
