@@ -254,6 +254,8 @@ var expectations = []expectation{
 	{page: cliPage, line: "paxosctl read --slot 42", before: "for i in $(seq 42); do paxosctl put slots $i; done"},
 	{page: cliPage, line: "paxosctl restore paxos.backup", exit: 4}, // the cluster already exists
 	{page: cliPage, line: "gunzip <paxos.backup.gz | paxosctl restore -", exit: 4},
+	{page: cliPage, line: "paxosctl restore paxos.backup --prefix config/ --dry-run", // needs this cluster's backup
+		before: "paxosctl put config/host h && rm paxos.backup && paxosctl backup paxos.backup"},
 }
 
 // expectationFor returns the expectation for a line and its index in expectations, or the default and -1.
