@@ -239,7 +239,8 @@ func TestBats(t *testing.T) {
 		t.Fatal("no test needs nodes")
 	}
 	cmd := exec.Command(tool, files...)
-	cmd.Env = slices.Concat(os.Environ(), clusterEnv(sharedCluster(t)), []string{"BATS_TEST_TIMEOUT=240"}) // seconds
+	endpoints := strings.Replace(clusterEnv(sharedCluster(t))[0], "PAXOS_", "TEST_", 1) // see helpers.bash
+	cmd.Env = append(os.Environ(), endpoints, "BATS_TEST_TIMEOUT=240")                  // seconds
 	// With a cluster there is no reason to skip anything.
 	if out, err := cmd.CombinedOutput(); err != nil || bytes.Contains(out, []byte("# skip")) {
 		t.Errorf("%v\n%s", err, out)
